@@ -25,7 +25,9 @@ func (mg *merger) addMerge(s *State, seen uint64) {
 	if m.defers = Plan(*s, 1<<Seal|1<<Retain|1<<Cut).Kind != Sleep; m.defers && !many {
 		return
 	}
-	defer mg.choices.Advance(seen)
+	if !m.defers { // a cut that is still at work may find no room, and then other packs are chosen
+		defer mg.choices.Advance(seen)
+	}
 	if mg.cfg.HotOnly || mg.cfg.Journal.Err() != nil {
 		return // or nothing is decided any more
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
@@ -130,6 +131,23 @@ func TestNobodyWaitsForTheRoomOfAMergeThatFailed(t *testing.T) {
 		t.Error("a merge that failed still counts")
 	}
 	s.mem.SetFree(-1)
+}
+
+// Where there are many packs the merger looks beside a cut. If that cut then finds no room, appends wait until the merger has looked again.
+func TestAMergeMayGiveRoomBackToACutThatFailsBehindALook(t *testing.T) {
+	s := newPacked(t, memfs.New(1), manyMore+1)
+	defer s.end()
+	s.c.cfg.Merge.From = 1
+	at := s.j.Changed().At()
+	s.c.state(1<<Merge, at)
+	s.c.mu.errs[Cut], s.c.mu.failed[Cut] = fsys.ErrNoSpace, at+1
+	if !s.c.state(workers[0].does, at).MergeFrees {
+		t.Error("what the merger found before the cut failed counts for good")
+	}
+	s.c.state(1<<Merge, at)
+	if s.c.state(workers[0].does, at); s.c.awaitsMerger {
+		t.Error("what the merger found behind that does not count")
+	}
 }
 
 // Who asks for the room of free files may have trimmed others a moment ago. They go when that is known, or the others would be kept.
