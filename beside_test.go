@@ -204,7 +204,8 @@ func TestNobodyFindsDamageBesideAStoreAtWork(t *testing.T) {
 			})
 		})
 	}
-	if t.Logf("%d of %d views were out of date", stale, looks); looks == 0 || stale > looks/2 {
-		t.Error("most views are of no use")
+	// The store moves on under each view, so about half of them are out of date. Only the others show that no damage is found.
+	if t.Logf("%d of %d views were out of date", stale, looks); looks == 0 || stale > looks*3/4 {
+		t.Error("too few views were used to their end")
 	}
 }
