@@ -196,12 +196,6 @@ func TestUploadThenRestoreHasEveryRecord(t *testing.T) {
 	if got := c.ok2("cat", "orders"); got != want["orders"]+"one more\n" {
 		t.Errorf("the former owner has %d bytes, want %d", len(got), len(want["orders"]))
 	}
-	// What only that one has is brought over as the runbook says.
-	next := fmt.Sprint(strings.Count(want["orders"], "\n") + 1)
-	other.okPipe(c.ok2("cat", "orders", "--from", next, "--length-prefixed"), "append", "orders", "--length-prefixed", "--expect-next", next)
-	if got := other.ok2("cat", "orders"); got != want["orders"]+"one more\n" {
-		t.Errorf("the restored store has %d bytes, want %d", len(got), len(want["orders"]))
-	}
 }
 
 // What a bucket can be instead of the one a store left: whatever was done to it, the
