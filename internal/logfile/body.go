@@ -3,12 +3,14 @@ package logfile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/bzip2"
 	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -33,51 +35,64 @@ type body struct {
 	f      *os.File
 	packed bool
 	hole   int64 // bytes before the text in a file that is not compressed
+	failed error // what the methods without an error have met, see failure
 
-	in *bufio.Reader // of a compressed one, unpacked
-	at int64         // of in
+	in     *bufio.Reader // of a compressed one, unpacked
+	pos    int64         // of in
+	first  []byte        // see head
+	length int64         // see size
 }
 
-func (f file) open() (*body, error) {
-	opened, err := os.Open(f.path)
+// open opens the file that was listed. If another one has its name by now, it is not there.
+func (b *body) open() error {
+	path, err := filepath.EvalSymlinks(b.path)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	b := &body{file: f, f: opened, packed: unpacked(f.path) != f.path}
-	if b.info, err = opened.Stat(); err == nil { // it may be another one by now
-		err = b.begin()
+	f, err := os.OpenInRoot(filepath.Dir(path), filepath.Base(path)) // on Windows, os.Open keeps the owner from renaming or removing it
+	if err != nil {
+		return fmt.Errorf("open %s: %w", b.path, cmp.Or(errors.Unwrap(err), err))
+	}
+	info, err := f.Stat()
+	if err == nil && !os.SameFile(info, b.info) {
+		err = fs.ErrNotExist
 	}
 	if err != nil {
-		opened.Close()
-		return nil, err
+		f.Close()
+		return err
 	}
-	return b, nil
+	b.f, b.info = f, info
+	return nil
 }
 
-// begin goes to the beginning of the text.
-func (b *body) begin() (err error) {
+// failure returns the first error of reading since it was called last. What was found out meanwhile does not count then.
+func (b *body) failure() (err error) {
+	err, b.failed = b.failed, nil
+	return err
+}
+
+// start goes to the beginning of the text.
+func (b *body) start() (err error) {
 	if !b.packed {
 		b.hole, err = hole(b.f, b.info.Size())
 		return err
 	}
-	if _, err := b.f.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
+	raw := io.NewSectionReader(b.f, 0, math.MaxInt64)
 	var in io.Reader
 	switch ext := filepath.Ext(b.path); ext {
 	case ".gz":
-		in, err = gzip.NewReader(b.f)
+		in, err = gzip.NewReader(raw)
 	case ".bz2":
-		in = bzip2.NewReader(b.f)
+		in = bzip2.NewReader(raw)
 	case ".zst":
-		in, err = zstd.NewReader(b.f, zstd.WithDecoderConcurrency(1))
+		in, err = zstd.NewReader(raw, zstd.WithDecoderConcurrency(1))
 	default:
 		err = ErrPacked
 	}
 	if err != nil {
 		return fmt.Errorf("unpack %s: %w", b.path, err)
 	}
-	b.in, b.at = bufio.NewReaderSize(in, 64<<10), 0
+	b.in, b.pos = bufio.NewReaderSize(in, 64<<10), 0
 	for {
 		next, err := b.in.Peek(1)
 		if err != nil || next[0] != 0 {
@@ -116,16 +131,16 @@ func (b *body) read(p []byte, offset int64) (n int, err error) {
 	if !b.packed {
 		return b.f.ReadAt(p, b.hole+offset)
 	}
-	if offset < b.at {
-		if err := b.begin(); err != nil {
+	if offset < b.pos {
+		if err := b.start(); err != nil {
 			return 0, err
 		}
 	}
-	passed, err := io.CopyN(io.Discard, b.in, offset-b.at)
-	b.at += passed
+	passed, err := io.CopyN(io.Discard, b.in, offset-b.pos)
+	b.pos += passed
 	if err == nil {
 		n, err = io.ReadFull(b.in, p)
-		b.at += int64(n)
+		b.pos += int64(n)
 		if errors.Is(err, io.ErrUnexpectedEOF) && n > 0 {
 			_, err = b.in.Peek(1) // which is the end, or what is wrong
 		}
@@ -136,59 +151,64 @@ func (b *body) read(p []byte, offset int64) (n int, err error) {
 	return n, err
 }
 
-// size is how long the text is.
-func (b *body) size() (int64, error) {
-	if b.packed {
-		n, err := io.Copy(io.Discard, b.in)
-		b.at += n
-		return b.at, err
+// part returns so many bytes from a place on, or fewer where the text ends.
+func (b *body) part(offset, n int64) []byte {
+	if b.packed && offset+n <= short { // which is asked for often, and would be unpacked each time
+		head := b.head()
+		return head[min(offset, int64(len(head))):min(offset+n, int64(len(head)))]
 	}
-	info, err := b.f.Stat()
-	if err != nil {
-		return 0, err
-	}
-	return info.Size() - b.hole, nil
+	return b.fetch(offset, n)
 }
 
-// before returns the bytes before a place that tell it from others. there is false if the text ends before it.
-func (b *body) before(offset int64) (tail []byte, there bool, err error) {
-	tail = make([]byte, min(edge, offset))
-	n, err := b.read(tail, offset-int64(len(tail)))
-	if errors.Is(err, io.EOF) {
-		err = nil
+func (b *body) fetch(offset, n int64) []byte {
+	p := make([]byte, n)
+	got, err := b.read(p, offset)
+	b.failed = cmp.Or(b.failed, passingEnd(err))
+	return p[:got]
+}
+
+// head returns the first bytes of the text: all of a short one.
+func (b *body) head() []byte {
+	if !b.packed {
+		return b.fetch(0, min(short, b.size()))
 	}
-	return tail[:n], n == len(tail), err
+	if b.first == nil {
+		b.first = b.fetch(0, short)
+	}
+	return b.first
+}
+
+// size is how long the text is.
+func (b *body) size() int64 {
+	if !b.packed {
+		return max(0, b.info.Size()-b.hole)
+	}
+	if n := len(b.head()); n < short {
+		return int64(n)
+	}
+	if b.length == 0 {
+		b.fetch(math.MaxInt64, 0)
+		b.length = b.pos
+	}
+	return b.length
+}
+
+// before returns the bytes before a place that tell it from others. They are fewer if the text ends before it.
+func (b *body) before(offset int64) []byte {
+	n := min(edge, offset)
+	return b.part(offset-n, n)
 }
 
 // longer reports whether something follows a place.
-func (b *body) longer(offset int64) bool {
-	n, _ := b.read(make([]byte, 1), offset) // whoever reads on meets the error
-	return n == 1
-}
+func (b *body) longer(offset int64) bool { return len(b.part(offset, 1)) == 1 }
 
-// begins reports whether another text begins with this one, and with longer whether it has more.
-func (b *body) begins(other *body, longer bool) (bool, error) {
-	head := make([]byte, edge)
-	n, err := b.read(head, 0)
-	if n == 0 || err != nil && !errors.Is(err, io.EOF) {
-		return false, passingEnd(err)
+// begins reports whether another text begins with this one.
+func (b *body) begins(other *body) bool {
+	head := b.head()
+	if len(head) == 0 || !bytes.Equal(head, other.part(0, int64(len(head)))) {
+		return false
 	}
-	if theirs, _, err := other.before(int64(n)); err != nil || !bytes.Equal(head[:n], theirs) {
-		return false, err
-	}
-	size, err := b.size()
-	if err != nil {
-		return false, err
-	}
-	mine, _, err := b.before(size)
-	if err != nil {
-		return false, err
-	}
-	if theirs, _, err := other.before(size); err != nil || !longer || !bytes.Equal(mine, theirs) {
-		return bytes.Equal(mine, theirs), err
-	}
-	n, err = other.read(make([]byte, 1), size)
-	return n == 1, passingEnd(err)
+	return bytes.Equal(b.before(b.size()), other.before(b.size()))
 }
 
 // passing is an error without that of a file which was renamed since it was listed: the next attempt finds it.

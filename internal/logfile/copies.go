@@ -2,182 +2,224 @@ package logfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
-	"io"
+	"io/fs"
 	"os"
 	"slices"
 )
 
-// looks are what was found out about the older files. It holds as long as none of them changes, and the present one only grows: many files may wait, and
-// they are looked at again with each of them that was read.
-type looks struct {
-	older []file
-	live  *file
-	fresh map[string]bool   // whether one has nothing but new lines, or nothing new, by its path
-	heads map[string][]byte // its first bytes
+// near is how many files before and behind one it is compared with. A copy was made while its original was written, or soon after.
+const near = 3
+
+// begin finds out what of a file was read, when its turn has come. It is begun if it may have more.
+func (r *Reader) begin(s *source) (err error) {
+	if err := r.hold(s); err != nil {
+		return err
+	}
+	if s.packed && r.passed(s) {
+		return nil
+	}
+	if err := s.start(); err != nil {
+		return err
+	}
+	var from *Text
+	offset := int64(0)
+	if s.live {
+		from, offset = r.continued(s)
+	} else if copied, read, err := r.copied(s); err != nil || copied && !read { // it is looked at again when its original was read
+		r.drop(s)
+		return cmp.Or(err, s.failure())
+	} else if copied {
+		offset = s.size()
+	} else if from, offset, err = r.inherited(s); err != nil {
+		return err
+	}
+	e, more := s.edges(offset), s.longer(offset)
+	if err := s.failure(); err != nil {
+		return err
+	}
+	s.at, s.seen, s.begun = e, e, true
+	last := from != nil && from.is(r.past.Texts[len(r.past.Texts)-1])
+	if last {
+		r.now = nil
+	}
+	if from != nil {
+		s.marks = slices.DeleteFunc(slices.Clone(from.Marks), func(m Mark) bool { return m.Offset > offset })
+		r.forget(*from, s)
+	}
+	if offset > 0 || !more && !s.live {
+		t := e.text(s.info, s.marks, !more)
+		t.Live = s.live
+		r.know(t, last)
+	}
+	if !more && !s.wasLive {
+		r.drop(s)
+	}
+	return nil
 }
 
-// keep lets go of what does not hold any more.
-func (l *looks) keep(older []file, live *file) {
-	unchanged := func(a, b file) bool {
-		return same(a, b) && a.info.Size() == b.info.Size() && a.info.ModTime().Equal(b.info.ModTime())
+// forget removes a text that goes on in a file: no second one continues it. If the present file had it too, that only begins alike.
+func (r *Reader) forget(t Text, heir *source) {
+	for _, o := range r.open {
+		if o != heir && o.live && t.of(o.info) {
+			r.rewind(o)
+		}
 	}
-	grows := l.live == live || l.live != nil && live != nil && os.SameFile(l.live.info, live.info) && live.info.Size() >= l.live.info.Size()
-	if l.fresh == nil || !grows || !slices.EqualFunc(l.older, older, unchanged) {
-		l.fresh, l.heads = map[string]bool{}, map[string][]byte{}
-	}
-	l.older, l.live = older, live
+	r.past.Texts = slices.DeleteFunc(slices.Clone(r.past.Texts), t.is)
 }
 
-// head returns the first bytes of an older file, and none of one that cannot be read: that was read long ago, or is told of when it is to be read.
-func (l *looks) head(f file) []byte {
-	head, known := l.heads[f.path]
-	if known {
-		return head
-	}
-	if b, err := f.open(); err == nil {
-		head = make([]byte, edge)
-		n, _ := b.read(head, 0) // which is less where it fails
-		head = head[:n]
-		b.f.Close()
-	}
-	l.heads[f.path] = head
-	return head
-}
-
-// begin finds out what of a file was read. It returns nil if that is all.
-func (s *scan) begin(b *body, live bool) (*source, error) {
-	texts, begun := slices.Clone(s.past.Texts), live
-	if i := slices.IndexFunc(texts, func(t Text) bool { return !live && t.has(b) }); i >= 0 {
-		texts, begun = texts[i:i+1], true // it was only renamed
-	} else if !live {
-		if is, err := s.copied(b); is || err != nil {
-			return nil, err
-		}
-	}
-	from := int64(0)
-	var marks []Mark
-	for _, t := range texts {
-		if live && !t.stays(b, s.late) || !live && s.alike(t, b) {
-			continue
-		}
-		offset, err := t.in(b, live)
-		if err != nil {
-			return nil, err
-		}
-		if !live && offset > 0 && offset < t.Offset && s.elsewhere(t, b, t.Offset) { // of which it is no copy, see copied
-			continue
-		}
-		if offset > 0 {
-			s.found(t)
-		}
-		if live && offset > 0 && (offset < t.Offset || !t.of(b.info)) && s.elsewhere(t, b, 1) {
-			continue
-		}
-		if offset > from {
-			from, marks = offset, slices.DeleteFunc(slices.Clone(t.Marks), func(m Mark) bool { return m.Offset > offset })
-		}
-	}
-	if n, err := b.read(make([]byte, 1), from); n == 0 {
-		if err != nil && !errors.Is(err, io.EOF) {
-			return nil, err
-		}
-		if !live {
-			return nil, s.read(b)
-		}
-	}
-	e, err := b.edges(from)
-	return &source{body: b, at: e, seen: e, marks: marks, live: live, begun: begun, final: !live && (b.packed || quiet(b.info, s.late))}, err
-}
-
-// copied reports whether another file has all that an older one has, and more. A copy may be made at any time, and be shorter than the file is by now.
-func (s *scan) copied(b *body) (bool, error) {
-	for _, o := range s.open {
-		if o.body == b {
-			continue
-		}
-		if is, err := b.begins(o.body, false); is || err != nil {
-			if size, _ := b.size(); is && size <= o.at.offset {
-				err = s.read(b)
-			}
-			return is, err
-		}
-	}
-	if s.text != nil {
-		if is, err := b.begins(s.text, false); is || err != nil {
-			return is, err
-		}
-	}
-	head := make([]byte, edge)
-	n, err := b.read(head, 0)
-	if n == 0 || err != nil && !errors.Is(err, io.EOF) {
-		return false, passingEnd(err)
-	}
-	for _, f := range s.older {
-		if os.SameFile(f.info, b.info) || !bytes.HasPrefix(s.known.head(f), head[:n]) {
-			continue
-		}
-		other, err := f.open()
-		if err != nil { // it was read long ago, or is told of when it is to be read
-			continue
-		}
-		is, err := b.begins(other, true)
-		other.f.Close()
-		if is && err == nil {
-			if slices.ContainsFunc(s.past.Texts, func(t Text) bool { return t.readAll(f.info) }) {
-				err = s.read(b)
-			}
-			return true, err
-		}
-	}
-	return false, nil
-}
-
-// elsewhere reports whether another older file has so much of a text. Then this one only begins alike.
-func (s *scan) elsewhere(t Text, but *body, least int64) bool {
-	for _, f := range s.older {
-		if os.SameFile(f.info, but.info) {
-			continue
-		}
-		b, err := f.open()
-		if err != nil { // it was read long ago, or is told of when it is to be read
-			continue
-		}
-		offset, err := t.in(b, false)
-		b.f.Close()
-		if offset >= least && err == nil {
-			return true
-		}
-	}
-	return false
-}
-
-// alike reports whether a file has more than a short text, or less than any, that is still where it was, and complete. So it is no copy, and only begins
-// alike. Less of the present file may be a copy that is being made.
-func (s *scan) alike(t Text, b *body) bool {
-	if b.packed && t.Offset >= short { // to look would mean to unpack it
+// passed reports whether a compressed file was there when the first reader began, and notes it as it is now.
+func (r *Reader) passed(s *source) bool {
+	raw := &body{file: s.file, f: s.f}
+	if !slices.ContainsFunc(r.past.Texts, func(t Text) bool { return t.Offset == s.info.Size() && t.in(raw) }) {
 		return false
 	}
-	more := b.longer(t.Offset)
-	switch {
-	case more && t.Offset >= short, !more && b.packed:
-		return false
-	case !more:
-		if size, err := b.size(); err != nil || size == t.Offset {
-			return false
-		}
-	}
-	if s.text != nil && t.has(s.text) {
-		return more && !s.text.longer(t.Offset)
-	}
-	for _, f := range s.older {
-		if !t.of(f.info) || os.SameFile(f.info, b.info) {
+	r.know(raw.edges(s.info.Size()).text(s.info, nil, true), false)
+	r.drop(s)
+	return true
+}
+
+// continued returns the text that the present file goes on with, and where.
+func (r *Reader) continued(s *source) (from *Text, offset int64) {
+	for i, t := range r.past.Texts {
+		if !t.Live && i < len(r.past.Texts)-1 || r.held(t, true) {
 			continue
 		}
-		if other, err := f.open(); err == nil { // or it was just renamed
-			defer other.f.Close()
-			return t.whole(other) && !(more && other.longer(t.Offset))
+		at := t.Offset
+		if !t.Live || !t.of(s.info) || !t.in(&s.body) {
+			at = t.resumed(&s.body)
+		}
+		if at > offset {
+			from, offset = &t, at
 		}
 	}
-	return false
+	for i := range r.past.Texts { // all older files were read, so the others have ended
+		r.past.Texts[i].Live = false
+	}
+	return from, offset
+}
+
+// held reports whether a text is still in the older file that it was read from. If that is only open, its text may have moved on.
+func (r *Reader) held(t Text, moves bool) bool {
+	i := slices.IndexFunc(r.open, func(o *source) bool { return o.begun && t.of(o.info) })
+	if i >= 0 {
+		return !r.open[i].live && !(moves && r.open[i].gone)
+	}
+	return t.Inode != 0 && r.done[id{t.Device, t.Inode}]
+}
+
+// inherited returns the text that an older file goes on with, and where. For a copy of what was read, there is no text, and the place is its end.
+func (r *Reader) inherited(s *source) (from *Text, offset int64, err error) {
+	b := &s.body
+	ascending := slices.SortedStableFunc(slices.Values(r.past.Texts), func(a, b Text) int { return cmp.Compare(a.Offset, b.Offset) }) // so it is unpacked once
+	var others []Text
+	for _, t := range ascending {
+		if !t.in(b) {
+			others = append(others, t)
+			continue
+		}
+		own, more := t.of(s.info), b.longer(t.Offset)
+		held := !own && r.held(t, s.packed)
+		sure := own || !held && (!more || t.Live || t.Size == 0)
+		if !sure && !(more && r.held(t, true)) {
+			common, err := r.common(s, t.Offset)
+			if err != nil {
+				return nil, 0, err
+			}
+			sure = !common
+		}
+		switch {
+		case !sure, from != nil && offset == t.Offset && !own:
+		case held:
+			from, offset = nil, t.Offset
+		default:
+			from, offset = &t, t.Offset
+		}
+	}
+	for _, t := range others { // of which it may be a copy that was made before their last lines were written
+		if mark := t.cut(b); mark > offset {
+			if common, err := r.common(s, mark); err != nil || !common {
+				return nil, b.size(), err
+			}
+		}
+	}
+	return from, offset, nil
+}
+
+// copied reports whether another file has all that an older one has, and whether so much of that one was read. A copy may be made at any time.
+func (r *Reader) copied(s *source) (is, read bool, err error) {
+	if t := r.past.of(s.info); s.wasLive && t == nil || t != nil && t.Live && t.in(&s.body) {
+		return false, false, nil // it was only renamed
+	}
+	err = r.around(s, func(other *body) {
+		if !s.begins(other) {
+			return
+		}
+		t, o := r.past.of(other.info), r.opened(other.info)
+		has := t != nil && t.Offset >= s.size() && t.in(other)
+		is = is || has || other.longer(s.size()) || o != nil && (o.live || o.begun) // of two that are equal, the first one is read
+		read = read || has
+	})
+	if !is || err != nil || !s.final {
+		return is, read && s.final, err
+	}
+	common, err := r.common(s, s.size())
+	return !common, read, err
+}
+
+// common reports whether the first bytes of a file are what files of this log begin with, such as a banner: two have them, and go on differently.
+func (r *Reader) common(s *source, n int64) (is bool, err error) {
+	if n >= short {
+		return false, nil
+	}
+	known := s.head()
+	err = r.around(s, func(other *body) {
+		head := other.head()
+		switch {
+		case int64(min(len(head), len(known))) < n || !bytes.Equal(head[:n], known[:n]):
+		case bytes.HasPrefix(head, known):
+			known = head
+		case !bytes.HasPrefix(known, head):
+			is = true
+		}
+	})
+	return is, err
+}
+
+// around shows the files that are near one, those that are being read, and the present one. One that cannot be read is told of when its turn comes.
+func (r *Reader) around(s *source, see func(*body)) error {
+	from, to := max(0, s.turn-near), min(len(r.files), s.turn+near+1)
+	files := slices.DeleteFunc(slices.Clone(r.files[from:to]), func(f file) bool { return f.path == "" && r.opened(f.info) == nil })
+	for _, o := range r.open {
+		if (o.begun || o.live) && (o.turn < from || o.turn >= to) {
+			files = append(files, o.file)
+		}
+	}
+	for _, f := range files {
+		if os.SameFile(f.info, s.info) {
+			continue
+		}
+		if err := r.peek(f, see); errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// peek shows the text of a file, and leaves the file open or closed as it was.
+func (r *Reader) peek(f file, see func(*body)) error {
+	b := &body{file: f, packed: f.packed()}
+	if o := r.opened(f.info); o != nil {
+		b = &body{file: o.file, f: o.f, packed: o.packed}
+	} else if err := b.open(); err != nil {
+		return err
+	} else {
+		defer b.f.Close()
+	}
+	if err := b.start(); err != nil {
+		return err
+	}
+	see(b)
+	return b.failure()
 }

@@ -7,10 +7,9 @@ import (
 	"syscall"
 )
 
-// identity tells a file from all others that are there at the same time.
-func identity(info fs.FileInfo) (device, inode uint64) {
+func idOf(info fs.FileInfo) id {
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {
-		return uint64(st.Dev), st.Ino //nolint:unconvert // its type differs between systems
+		return id{uint64(st.Dev), st.Ino} //nolint:unconvert // its type differs between systems
 	}
-	return 0, 0
+	return id{}
 }

@@ -1,30 +1,123 @@
 package logfile
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"testing"
+	"time"
 )
 
-// Many files may wait, and each is looked at a few times only.
-func TestManyFilesWait(t *testing.T) {
+// catchUp reads many files that wait, which begin alike and have the same time. It returns how often that allocates memory.
+func catchUp(t *testing.T, files int) uint64 {
+	t.Helper()
 	l := newLog(t)
 	l.put(l.path, "begin\n")
 	r := l.open(Past{})
-	if got := l.settled(r); got != "begin\n" {
-		t.Fatalf("got %q", got)
-	}
+	l.wants(r, "begin\n")
+	l.move("-20260000")
 	want := ""
-	for i := range 300 {
-		line := fmt.Sprintf("%d\n", i)
-		l.write(l.path, line)
-		l.move(fmt.Sprintf("-%08d", i))
-		want += line
+	for i := range files {
+		text := fmt.Sprintf("banner\n%d\n", i)
+		l.now = l.now.Add(-time.Second)
+		l.put(l.path+fmt.Sprintf("-%d", 20260001+i), text)
+		want += text
 	}
 	l.put(l.path, "end\n")
-	if got := l.settled(r); got != want+"end\n" {
-		t.Errorf("got %.100q", got)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	l.wants(r, want+"end\n")
+	runtime.ReadMemStats(&after)
+
+	r.Close()
+	l.move("-20270000")
+	l.now = l.now.AddDate(-20, 0, 0)
+	l.put(l.path+"-20270001", "the clock is wrong\n")
+	l.put(l.path, "last\n")
+	l.wants(l.open(r.Past()), "the clock is wrong\nlast\n")
+	return after.Mallocs - before.Mallocs
+}
+
+// More files may wait than texts are known. Each is read once, and costs the same however many there are.
+func TestManyFilesWait(t *testing.T) {
+	if some, many := catchUp(t, 80), catchUp(t, 320); many > 5*some {
+		t.Errorf("80 files take %d allocations, and 320 take %d", some, many)
 	}
+}
+
+// wants takes all lines that there are.
+func (l *log) wants(r *Reader, want string) {
+	l.t.Helper()
+	if got, err := all(r); err != nil || got != want {
+		l.t.Fatalf("got %.100q, want %.100q; %v", got, want, err)
+	}
+}
+
+// A file may be rotated and compressed between two looks, and be removed before its turn.
+func TestACompressedFileIsKept(t *testing.T) {
+	l := newLog(t)
+	l.put(l.path, "1\n")
+	r := l.open(Past{})
+	l.wants(r, "1\n")
+	l.move(".2")
+	l.put(l.path+".1", "2\n")
+	l.pack(l.path + ".1")
+	if all, err := r.Keep(); !all || err != nil {
+		t.Errorf("got %v, %v", all, err)
+	}
+	l.must(os.Remove(l.path + ".1.gz"))
+	l.put(l.path, "3\n")
+	l.wants(r, "2\n3\n")
+}
+
+// Only files that were removed count as room that is taken.
+func TestRemovedFilesAreKeptUpToALimit(t *testing.T) {
+	l := newLog(t)
+	r := l.open(Past{})
+	l.put(l.path+".1", "1\n")
+	l.must(os.Truncate(l.path+".1", mostKept+1))
+	if all, err := r.Keep(); !all || err != nil || len(r.open) != 1 {
+		t.Errorf("got %v, %v, and %d files are open", all, err, len(r.open))
+	}
+	l.must(os.Remove(l.path + ".1"))
+	if all, err := r.Keep(); all || err != nil || len(r.open) != 0 {
+		t.Errorf("removed: got %v, %v, and %d files are open", all, err, len(r.open))
+	}
+}
+
+// Where a log is rotated to is known also when a cleaner has removed the file that was read last. Other logs are there too.
+func TestAPlaceIsRemembered(t *testing.T) {
+	l := newLog(t)
+	l.path = l.beside("web1.log")
+	l.put(l.path, "1\n")
+	r := l.open(Past{})
+	l.wants(r, "1\n")
+	l.must(os.Rename(l.path, l.beside("old/saved-web1-1")))
+	l.put(l.beside("old/saved-web2-1"), "of another log\n")
+	l.put(l.path, "2\n")
+	l.wants(r, "2\n")
+	r.Close()
+	l.put(l.beside("old/saved-web1-3"), "3\n")
+	l.anew("4\n")
+	if got := l.settled(l.open(r.Past())); got != "3\n4\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
+// A link leads to the file of each day of the week.
+func TestALinkToTheDayOfTheWeek(t *testing.T) {
+	l := newLog(t)
+	l.put(l.beside("pg-Mon.log"), "1\n")
+	l.must(os.Symlink("pg-Mon.log", l.path))
+	r := l.open(Past{})
+	l.wants(r, "1\n")
+	r.Close()
+	l.write(l.path, "2\n")
+	l.put(l.beside("pg-Tue.log"), "3\n")
+	l.put(l.beside("pg-Wed.log"), "4\n")
+	l.must(errors.Join(os.Remove(l.path), os.Symlink("pg-Wed.log", l.path)))
+	l.wants(l.open(r.Past()), "2\n3\n4\n")
 }
 
 // Files are removed while nobody can take their lines.
@@ -51,7 +144,7 @@ func TestFilesAreKeptWhileTheirLinesWait(t *testing.T) {
 	for i := range mostKeptFiles + 1 {
 		l.put(l.path+fmt.Sprintf(".%d", i+1), fmt.Sprintf("%d\n", i))
 	}
-	if all, err := r.Keep(); all || err != nil || len(r.open) > mostKeptFiles {
+	if all, err := r.Keep(); all || err != nil || len(r.open) > mostKeptFiles+mostLeft {
 		t.Errorf("got %v, %v, and %d files are open", all, err, len(r.open))
 	}
 }

@@ -65,7 +65,7 @@ func TestLinesThatAreWrittenAfterTheRotation(t *testing.T) {
 			t.Errorf("got %q, %v", got, err)
 		}
 		<-time.After(latestWrites)
-		if got, err := all(r); err != nil || got != "" || len(r.open) != 0 {
+		if got, err := all(r); err != nil || got != "" || len(r.open) != 1 {
 			t.Errorf("got %q, %v, and %d files are still open", got, err, len(r.open))
 		}
 	})

@@ -20,6 +20,8 @@ type file struct {
 	info fs.FileInfo
 }
 
+func (f file) packed() bool { return unpacked(f.path) != f.path }
+
 // What rotation puts behind the name of a file, and before its extension. There, a short number behind a hyphen may be that of another log.
 var (
 	behindName = regexp.MustCompile(`^([-._][0-9][-._:0-9TZ]*|[-._](old|bak|Mon|Tue|Wed|Thu|Fri|Sat|Sun))?$`)
@@ -66,57 +68,77 @@ func shape(name string) string { return steps.ReplaceAllString(name, "0") }
 
 // list returns the file at a path, nil if there is none, and those that it was rotated to, the oldest first. What is just being compressed is there twice,
 // and counts once.
-func list(path string, to *place) (older []file, live *file, err error) {
+func list(path string, places []Place) (older []file, live *file, err error) {
 	if info, err := os.Stat(path); err == nil {
 		live = &file{path, info}
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, err
 	}
-	older, err = beside(path, rotated)
-	if to != nil && err == nil {
-		var more []file
-		more, err = to.files(path)
-		older = append(older, more...)
+	base := filepath.Base(path)
+	older, err = beside(filepath.Dir(path), func(name string) bool { return name != base && rotated(base, name) })
+	for _, p := range places {
+		more, failed := p.files(path)
+		older, err = append(older, more...), cmp.Or(err, failed)
 	}
-	if target, broken := filepath.EvalSymlinks(path); err == nil && broken == nil && isLink(path) {
-		var more []file
-		more, err = beside(target, func(base, name string) bool { return rotated(base, name) || alike(base, name) })
-		older = append(older, more...)
+	if target, broken := filepath.EvalSymlinks(path); broken == nil && isLink(path) {
+		base := filepath.Base(target)
+		more, failed := beside(filepath.Dir(target), func(name string) bool { return name != base && (rotated(base, name) || alike(base, name)) })
+		older, err = append(older, more...), cmp.Or(err, failed)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	var all []file
-	for _, f := range older {
-		same := func(other file) bool { return os.SameFile(other.info, f.info) }
-		if (live == nil || !same(*live)) && !slices.ContainsFunc(all, same) {
-			all = append(all, f)
+	seen := map[any]bool{} // inodes, and paths where there are none
+	older = slices.DeleteFunc(older, func(f file) bool {
+		var key any = idOf(f.info)
+		if key == (id{}) {
+			key = f.path
 		}
-	}
-	sortFiles(path, all)
-	return all, live, nil
+		twice := seen[key] || live != nil && os.SameFile(live.info, f.info)
+		seen[key] = true
+		return twice
+	})
+	sortFiles(base, older)
+	return older, live, nil
 }
 
-// sortFiles puts the oldest file first. The dates in their names tell, where all have one, because a file gets a later time when it is compressed.
-func sortFiles(path string, all []file) {
-	name := func(f file) string { return unpacked(filepath.Base(f.path)) }
-	named := !slices.ContainsFunc(all, func(f file) bool { return !ordered.MatchString(name(f)) || shape(name(f)) != shape(name(all[0])) })
-	inOrder := map[string]string{} // names, by their paths
-	for _, f := range all {
-		if inOrder[f.path] = padded(f.path); named {
-			inOrder[f.path] = padded(name(f))
+// sortFiles puts the oldest file first. Their names tell, where all have a date or all have a number: a clock may be wrong, and a file may get a later
+// time when it is compressed.
+func sortFiles(base string, all []file) {
+	dates, numbers, form := true, true, ""
+	names := map[string]string{} // as they are compared, by their paths
+	counts := map[string]int{}
+	for i, f := range all {
+		name := unpacked(filepath.Base(f.path))
+		if i == 0 {
+			form = shape(name)
 		}
+		names[f.path], counts[f.path] = padded(filepath.Base(f.path)), count(base, name)
+		dates = dates && ordered.MatchString(name) && shape(name) == form
+		numbers = numbers && counts[f.path] >= 0 && filepath.Dir(f.path) == filepath.Dir(all[0].path)
 	}
-	slices.SortFunc(all, func(a, b file) int {
-		if named {
-			return cmp.Compare(inOrder[a.path], inOrder[b.path])
-		}
-		x, y := a.info.ModTime(), b.info.ModTime()
-		if x.Nanosecond() == 0 || y.Nanosecond() == 0 { // some programs that compress files keep no more of the time
-			x, y = x.Truncate(time.Second), y.Truncate(time.Second)
-		}
-		return cmp.Or(x.Compare(y), -cmp.Compare(count(path, a.path), count(path, b.path)), cmp.Compare(inOrder[a.path], inOrder[b.path]))
-	})
+	byName := func(a, b file) int {
+		return cmp.Or(counts[b.path]-counts[a.path], cmp.Compare(names[a.path], names[b.path]), cmp.Compare(a.path, b.path))
+	}
+	if slices.SortFunc(all, byName); dates {
+		return
+	}
+	against := 0 // some programs count upwards, which the times of most files show
+	for i := 1; i < len(all); i++ {
+		against += byTime(all[i-1], all[i])
+	}
+	if !numbers || against > 0 {
+		slices.SortStableFunc(all, byTime)
+	}
+}
+
+// byTime compares the times of two files.
+func byTime(a, b file) int {
+	x, y := a.info.ModTime(), b.info.ModTime()
+	if x.Nanosecond() == 0 || y.Nanosecond() == 0 { // some programs that compress files keep no more of the time
+		x, y = x.Truncate(time.Second), y.Truncate(time.Second)
+	}
+	return x.Compare(y)
 }
 
 // padded is a name whose numbers are in order as text is.
@@ -129,9 +151,9 @@ func isLink(path string) bool {
 	return err == nil && info.Mode()&fs.ModeSymlink != 0
 }
 
-// beside returns the files in the directory of a path that belong to it.
-func beside(path string, belongs func(base, name string) bool) (all []file, err error) {
-	entries, err := os.ReadDir(filepath.Dir(path))
+// beside returns the files in a directory whose names belong to a log.
+func beside(dir string, belongs func(name string) bool) (all []file, err error) {
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -141,10 +163,10 @@ func beside(path string, belongs func(base, name string) bool) (all []file, err 
 	}
 	for _, e := range entries {
 		name := e.Name()
-		if plain := unpacked(name); name == filepath.Base(path) || plain != name && names[plain] && plain != filepath.Base(path) || !belongs(filepath.Base(path), name) {
+		if plain := unpacked(name); !belongs(name) || plain != name && names[plain] && belongs(plain) {
 			continue
 		}
-		at := filepath.Join(filepath.Dir(path), name)
+		at := filepath.Join(dir, name)
 		info, err := os.Stat(at)
 		if errors.Is(err, fs.ErrNotExist) { // it was just rotated once more
 			continue
@@ -159,11 +181,11 @@ func beside(path string, belongs func(base, name string) bool) (all []file, err 
 	return all, nil
 }
 
-// count is the number of a file where these are counted: the oldest has the highest one.
-func count(path, name string) int {
-	m := counted.FindStringSubmatch(strings.TrimPrefix(unpacked(name), path))
+// count is the number of a file where these are counted: the oldest has the highest one. It is -1 for another name.
+func count(base, name string) int {
+	m := counted.FindStringSubmatch(strings.TrimPrefix(name, base))
 	if m == nil {
-		return 0
+		return -1
 	}
 	n, _ := strconv.Atoi(m[1]) // it is a short number
 	return n

@@ -50,6 +50,17 @@ func TestDatesInNamesTellTheOrder(t *testing.T) {
 	}
 }
 
+// Some programs give the newest file the highest number.
+func TestFilesAreCountedUpwards(t *testing.T) {
+	l := newLog(t)
+	for _, number := range []string{".1", ".2", ".3"} {
+		l.put(l.path+number, "")
+	}
+	if found, _, err := list(l.path, nil); err != nil || len(found) != 3 || found[0].path != l.path+".1" {
+		t.Errorf("got %v, %v", found, err)
+	}
+}
+
 func TestRotatedFilesAreInOrder(t *testing.T) {
 	l := newLog(t)
 	for _, name := range []string{"web.log.10", "web.log.2.gz", "web.log.1", "web.log-20261220", "web.log-20261221.gz", "web.1.log", "web.log.old", "web-7.log", "web.log.gz", "web.log.d", "weblog.1"} {

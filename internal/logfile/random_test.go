@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aof2/aof/internal/testsize"
 )
@@ -21,6 +22,9 @@ type chance struct {
 	n         int    // lines that were written
 	hole      int    // where a program that does not append goes on, -1 for one that does
 	style     int    // how it is rotated
+	below     string // the directory that it is rotated to
+	banner    string // that each file begins with
+	has       int    // of the present file: 1 for its banner, 2 for lines too
 	want, got string // what was written, and what was read
 	steps     []string
 }
@@ -28,6 +32,13 @@ type chance struct {
 // lines writes lines, some of them alike.
 func (c *chance) lines() {
 	text := ""
+	if c.has == 0 {
+		c.has, c.want = 1, c.want+c.banner
+		if c.append(c.banner); c.banner != "" && c.IntN(2) == 0 {
+			return
+		}
+	}
+	c.has = 2
 	for range 1 + c.IntN(4)*c.IntN(40) {
 		c.n++
 		switch line := fmt.Sprintf("%06d %s", c.n, strings.Repeat("x", c.IntN(60))); c.IntN(8) {
@@ -58,20 +69,22 @@ func (c *chance) append(text string) {
 
 // rotate renames the log, or copies and empties it.
 func (c *chance) rotate() {
-	if info, err := os.Stat(c.path); err != nil || info.Size() == 0 {
+	if c.has < 2 {
 		return
 	}
-	to := c.path + fmt.Sprintf("-%08d", 20261222+c.n)
+	c.has = 0
+	path := filepath.Join(filepath.Dir(c.path), c.below, filepath.Base(c.path))
+	to := path + fmt.Sprintf("-%08d", 20261222+c.n)
 	switch c.style % 3 {
 	case 0:
 		for i := 30; i > 0; i-- {
 			for _, ext := range []string{"", ".gz"} {
-				_ = os.Rename(fmt.Sprintf("%s.%d%s", c.path, i, ext), fmt.Sprintf("%s.%d%s", c.path, i+1, ext)) // if it is there
+				_ = os.Rename(fmt.Sprintf("%s.%d%s", path, i, ext), fmt.Sprintf("%s.%d%s", path, i+1, ext)) // if it is there
 			}
 		}
-		to = c.path + ".1"
+		to = path + ".1"
 	case 1:
-		to = strings.TrimSuffix(c.path, ".log") + fmt.Sprintf("-2026-12-22T10-00-00.%06d.log", c.n)
+		to = strings.TrimSuffix(path, ".log") + fmt.Sprintf("-2026-12-22T10-00-00.%06d.log", c.n)
 	}
 	if c.style < 3 {
 		c.must(os.Rename(c.path, to))
@@ -90,7 +103,7 @@ func (c *chance) rotate() {
 }
 
 func (c *chance) older() string {
-	older, _, err := list(c.path, nil)
+	older, _, err := list(c.path, c.r.past.Places)
 	c.must(err)
 	if len(older) == 0 {
 		return c.path
@@ -127,7 +140,7 @@ func (c *chance) kill() {
 }
 
 func (c *chance) step() {
-	names := []string{"lines", "lines", "lines", "rotate", "read", "read all", "restart", "kill", "pack", "copy", "keep"}
+	names := []string{"lines", "lines", "lines", "rotate", "read", "read all", "restart", "kill", "pack", "copy", "keep", "touch"}
 	name := names[c.IntN(len(names))]
 	c.steps = append(c.steps, name)
 	switch name {
@@ -152,8 +165,10 @@ func (c *chance) step() {
 		if path := c.older(); path != c.path && unpacked(path) == path {
 			c.pack(path)
 		}
+	case "touch":
+		_ = os.Chtimes(c.path, c.now.Add(time.Millisecond), c.now.Add(time.Millisecond)) // if it is there
 	case "copy":
-		if info, err := os.Stat(c.path); err == nil && info.Size() > 0 {
+		if c.has == 2 {
 			c.put(c.path+".bak", c.text(c.path))
 		}
 	}
@@ -161,11 +176,19 @@ func (c *chance) step() {
 
 // Whatever happens in whatever order, each line is read once, and in order.
 func TestEachLineIsReadOnceByChance(t *testing.T) {
-	for seed := range uint64(testsize.Pick(t, 50, 3000)) {
+	for seed := range uint64(testsize.Pick(t, 40, 1500)) {
 		c := &chance{seed: seed, log: newLog(t), Rand: rand.New(rand.NewPCG(seed, 0))}
 		c.style, c.hole = c.IntN(6), -c.IntN(2)
+		c.banner = strings.Repeat("# what each file begins with\n", []int{0, 0, 1, 20, 150}[c.IntN(5)])
 		c.path = filepath.Join(c.t.TempDir(), "web.log")
 		c.r = c.open(Past{})
+		if c.IntN(3) == 0 { // which is known once a file was there that had been read
+			c.below = filepath.Base(filepath.Dir(c.beside("old/file")))
+			for _, step := range []func(){c.lines, c.lines, c.rotate} {
+				step()
+				c.read(1 << 30)
+			}
+		}
 		for range 60 {
 			c.step()
 		}

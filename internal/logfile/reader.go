@@ -4,26 +4,34 @@ package logfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"slices"
 	"time"
 )
 
 // Reader reads the lines that are new. Its methods must not be called at the same time.
 type Reader struct {
-	path   string
-	past   Past
-	moved  *place // nil while no file was looked for elsewhere, or none was there
-	listed []file // the last time
-	known  looks
-	open   []*source // files that may still get lines, also where they are at no path any more
-	now    *source   // the one that is read
-	late   time.Duration
-	waits  time.Time // since when the present file waits for late lines of an older one
-	lost   *Text     // that has to be in one of the files, or lines are missing
+	path  string
+	past  Past
+	late  time.Duration
+	open  []*source // files that wait or may still get lines, also where they are at no path any more
+	now   *source   // the one that is read, whose text is the last one of past
+	idle  bool      // it was read to its end, which that text says
+	waits time.Time // since when a file waits for late lines of an older one
+
+	listed  []file      // at the last look
+	files   []file      // these and, without a path, the other open ones, the oldest first
+	done    map[id]bool // the older ones among them of which all was read
+	waiting []*source   // those that may have something new, the next one first
+
+	sought *Text // was read last, and may be elsewhere by now
+	needed bool  // lines may be missing if no file has it
+	lost   bool  // none has, which is yet to be told
 }
 
 // ErrLost says once that no file has the text any more that was read last. Lines that followed it may be missing.
@@ -51,94 +59,94 @@ var longest = 64 << 20
 
 // source is a file whose lines are read.
 type source struct {
-	*body
+	body
+	progress
+	live    bool      // it is the file that is written to
+	wasLive bool      // it was that once, so it is no copy
+	left    time.Time // when it stopped being that
+	gone    bool      // it is at no path that is listed
+	heir    *Text     // that was read last, and is in this file now
+	final   bool      // what has no end will not get one
+	again   bool      // it was written to, and has the size that it had
+	turn    int       // its place among the files
+}
+
+// progress is how far the text of a file was read.
+type progress struct {
+	begun    bool  // that is known
 	at, seen edges // up to where lines were taken, and up to where they were read
 	marks    []Mark
 	rest     []byte // between these
 	long     bool   // rest was let go of, because the line is too long
 	ended    bool   // there was nothing more when it was read last
-	live     bool   // it is the file that is written to
-	begun    bool   // it was that once
-	kept     bool   // it is open since its lines had to wait, and none was read
-	final    bool   // what has no end will not get one
-	left     time.Time
-	turn     int // among the older files, see scan.turn
 }
 
 // Open goes on behind what was read. For the zero Past that are the rotated files which are there, and it returns the names of those.
 func Open(path string, past Past) (r *Reader, before []string, err error) {
 	r = &Reader{path: path, past: past, late: lateWrites}
-	if n := len(past.Texts); n > 0 && past.Texts[n-1].Offset > 0 {
-		r.lost = &past.Texts[n-1]
-	}
+	r.past.Texts = slices.Clone(past.Texts)
 	if n := len(past.Texts); n > 0 || !past.Older.IsZero() {
+		r.seekLast()
 		return r, nil, nil
 	}
-	older, live, err := list(path, nil)
+	older, _, err := r.list()
 	if err != nil {
 		return r, nil, passing(err)
 	}
 	r.past.Older = time.Unix(0, 0) // as it is never again
 	for _, f := range older {
-		r.past.Older = f.info.ModTime()
 		before = append(before, f.path)
-		if err := r.pass(f); err != nil {
-			return r, nil, err
-		}
-	}
-	if live != nil && !r.past.Older.Before(live.info.ModTime()) { // which may be rotated before anything of it is read
-		r.past.Older = live.info.ModTime().Truncate(time.Second).Add(-1)
+		r.pass(f)
 	}
 	return r, before, nil
+}
+
+// seekLast has the next look find out where the last text is.
+func (r *Reader) seekLast() {
+	if n := len(r.past.Texts); n > 0 && r.past.Texts[n-1].Offset > 0 {
+		last := r.past.Texts[n-1]
+		r.sought, r.needed = &last, true
+	}
 }
 
 // Adopt is the Past of somebody who knows only the file that was read last, and that all older ones were read.
 func Adopt(path string, last Text) (Past, error) {
 	r := &Reader{path: path}
-	older, _, err := list(path, nil)
+	older, _, err := r.list()
 	for _, f := range older {
-		if err == nil && !last.of(f.info) && !f.info.ModTime().After(last.Changed) {
-			err = r.pass(f)
+		if !last.of(f.info) && !f.info.ModTime().After(last.Changed) {
+			r.pass(f)
 		}
 	}
-	return Past{append(r.past.Texts, last), last.Changed}, passing(err)
+	last.Live = true
+	return Past{Texts: append(r.past.Texts, last), Older: last.Changed}, passing(err)
 }
 
-// pass notes that all of a file was read. One that is compressed, or belongs to somebody else, is known by its time.
-func (r *Reader) pass(f file) error {
-	b, err := (*body)(nil), fs.ErrPermission
-	if unpacked(f.path) == f.path {
-		b, err = f.open()
+// pass notes that all of a file was read. A compressed one is known by its bytes as they are, and one that cannot be read by its time.
+func (r *Reader) pass(f file) {
+	b := &body{file: f}
+	if b.open() == nil {
+		defer b.f.Close()
+		if b.start() == nil {
+			if e := b.edges(b.size()); b.failure() == nil {
+				r.know(e.text(b.info, nil, true), false)
+				return
+			}
+		}
 	}
-	if errors.Is(err, fs.ErrPermission) {
-		r.know(edges{}.text(f.info, nil, true), false)
-		return nil
-	}
-	if err != nil {
-		return passing(err)
-	}
-	defer b.f.Close()
-	return r.read(b)
+	r.passOver(f.info.ModTime())
 }
 
-// read notes that all of an open file was read.
-func (r *Reader) read(b *body) error {
-	size, err := b.size()
-	if err != nil {
-		return err
+// passOver notes that the files were read which were changed last by a time.
+func (r *Reader) passOver(by time.Time) {
+	if by.After(r.past.Older) {
+		r.past.Older = by
 	}
-	e, err := b.edges(size)
-	if err == nil {
-		r.know(e.text(b.info, nil, true), false)
-	}
-	return err
 }
 
 // know adds what was read of a file. Of the one that had its inode before, there may be a copy.
 func (r *Reader) know(t Text, last bool) {
-	texts := slices.DeleteFunc(slices.Clone(r.past.Texts), func(other Text) bool {
-		return other.Device == t.Device && other.Inode == t.Inode && other.Offset == t.Offset && other.Before == t.Before
-	})
+	texts := slices.DeleteFunc(slices.Clone(r.past.Texts), t.is)
 	for i, other := range texts {
 		if other.Device == t.Device && other.Inode == t.Inode {
 			texts[i].Device, texts[i].Inode = 0, 0
@@ -153,9 +161,9 @@ func (r *Reader) know(t Text, last bool) {
 		texts[i].Marks = nil
 	}
 	if len(texts) > mostTexts {
-		texts = slices.Delete(texts, 0, 1)
-		oldest := slices.MinFunc(texts, func(a, b Text) int { return a.Changed.Compare(b.Changed) })
-		r.past.Older = oldest.Changed.Truncate(time.Second).Add(-1)
+		i := max(0, slices.IndexFunc(texts[:mostTexts/2], func(t Text) bool { return t.Changed.Before(time.Now()) })) // a wrong time is to hide no file
+		r.passOver(texts[i].Changed)
+		texts = slices.Delete(texts, i, i+1)
 	}
 	r.past.Texts = texts
 }
@@ -167,45 +175,32 @@ func (r *Reader) Hurry(on bool) {
 	}
 }
 
-// What is kept of files that wait. Those that are removed take their room on the disk as long.
+// What is kept of files that wait.
 const (
-	mostKept      = 1 << 30 // bytes
+	mostKept      = 1 << 30 // bytes of removed ones, which take their room on the disk as long
 	mostKeptFiles = 100
 )
 
 // Keep is for somebody who cannot take lines for a while. It keeps the files open that have something new, so that they can be read when they were removed
 // or moved away. all is false if that is too much, and some are not.
 func (r *Reader) Keep() (all bool, err error) {
-	lost := r.lost
-	s, err := r.scan()
-	defer s.close(nil)
-	if errors.Is(err, ErrLost) { // which Lines tells
-		r.lost, err = lost, nil
-	}
-	if err != nil {
-		return true, passing(err)
-	}
+	err, all = r.look(), true
 	size := int64(0)
-	for _, o := range r.open {
-		size += o.info.Size()
+	for i, s := range r.waiting {
+		if s.gone {
+			size += s.info.Size()
+		}
+		switch {
+		case s.live || s.begun:
+		case i >= mostKeptFiles || s.gone && size > mostKept:
+			r.drop(s)
+			all = false
+		default:
+			err = cmp.Or(passing(err), r.hold(s))
+		}
 	}
-	all = true
-	for _, u := range s.unread {
-		if u.packed || slices.Contains(r.open, u) {
-			continue
-		}
-		if u.f == nil {
-			if u.body, err = u.open(); err != nil {
-				return true, passing(err)
-			}
-		}
-		if size += u.info.Size(); size > mostKept || len(r.open) == mostKeptFiles {
-			return false, nil
-		}
-		u.kept = true
-		r.open = append(r.open, u)
-	}
-	return all, nil
+	r.waiting = nil // lines that are on their way may be taken before the next look
+	return all, passing(err)
 }
 
 // Close closes the files.
@@ -213,11 +208,11 @@ func (r *Reader) Close() {
 	for _, s := range r.open {
 		s.f.Close()
 	}
-	r.open, r.now = nil, nil
+	r.open, r.now, r.waiting = nil, nil, nil
 }
 
 // Past is what was read up to the last line that was taken.
-func (r *Reader) Past() Past { return Past{slices.Clone(r.past.Texts), r.past.Older} }
+func (r *Reader) Past() Past { return Past{slices.Clone(r.past.Texts), r.past.Older, r.past.Places} }
 
 // After is the last text of Past when the first bytes are taken of what Lines returned.
 func (r *Reader) After(n int) Text {
@@ -225,14 +220,22 @@ func (r *Reader) After(n int) Text {
 	n = min(n, len(s.rest)) // an end may have been added
 	e := s.at.with(s.rest[:n])
 	all := s.ended && n == len(s.rest) && !s.long
-	marks := slices.Clone(s.marks)
+	var places []int
 	for place := int64(firstMark); place < e.offset; place *= 2 {
-		if between := place - s.at.offset; between > 0 {
-			marks = append(marks, Mark{place, digest(s.at.with(s.rest[:between]).tail)})
+		places = append(places, int(max(0, place-s.at.offset)))
+	}
+	for back := 1; back < n; back *= 2 { // a copy ends with a line
+		places = append(places, bytes.LastIndexByte(s.rest[:n-back], '\n')+1)
+	}
+	slices.Sort(places)
+	marks := slices.Clone(s.marks)
+	for _, place := range slices.Compact(places) {
+		if m := s.at.with(s.rest[:place]); place > 0 && m.offset >= firstMark {
+			marks = append(marks, Mark{m.offset, digest(m.tail)})
 		}
 	}
 	t := e.text(s.info, marks, all && (s.packed || e.offset+s.hole == s.info.Size()))
-	t.Live = s.begun
+	t.Live = s.live
 	return t
 }
 
@@ -246,6 +249,9 @@ func (r *Reader) TakeTo(t Text) {
 		s.at, s.rest, s.marks = s.at.with(s.rest[:n]), s.rest[n:], t.Marks
 	}
 	r.past.Texts[len(r.past.Texts)-1] = t
+	if r.now == nil {
+		r.seekLast()
+	}
 }
 
 // Lines returns lines that follow, with their ends: at most so many, and about so many bytes, or one line if that is longer. There are none if nothing more
@@ -262,8 +268,11 @@ func (r *Reader) Lines(bytes, count int) ([]byte, error) {
 				}
 				continue
 			}
-			r.Take(0)
-			if s.packed {
+			if !r.idle {
+				r.Take(0)
+				r.idle = true
+			}
+			if s.packed || s.final && len(r.waiting) > few {
 				r.drop(s)
 			}
 		}
@@ -271,10 +280,10 @@ func (r *Reader) Lines(bytes, count int) ([]byte, error) {
 		if next == nil || err != nil {
 			return nil, passing(err)
 		}
-		next.ended = false
+		next.ended, r.idle = false, false
 		if next != r.now {
 			r.now = next
-			r.know(next.at.text(next.info, next.marks, false), true)
+			r.know(r.After(0), true)
 		}
 	}
 }
@@ -307,12 +316,12 @@ func (r *Reader) more(most int) error {
 	if info, err := s.f.Stat(); err == nil && !s.packed && info.Size() == s.hole+s.seen.offset {
 		s.info = info // whatever is written from here on changes one of them
 	}
-	same, broken := s.same()
-	if broken != nil {
-		return broken
+	same := s.same()
+	if err := s.failure(); err != nil {
+		return err
 	}
 	if !same {
-		r.begunAnew(s)
+		r.anew(s)
 		return nil
 	}
 	if long != nil {
@@ -369,30 +378,48 @@ func passingEnd(err error) error {
 }
 
 // same reports whether the file still has what was read of it.
-func (s *source) same() (bool, error) {
+func (s *source) same() bool {
 	if s.packed {
-		return true, nil
+		return true
 	}
-	e, err := s.edges(s.seen.offset)
-	return bytes.Equal(e.head, s.seen.head) && bytes.Equal(e.tail, s.seen.tail), err
+	e := s.edges(s.seen.offset)
+	return bytes.Equal(e.head, s.seen.head) && bytes.Equal(e.tail, s.seen.tail)
 }
 
-// drop closes a file.
-func (r *Reader) drop(s *source) {
-	s.f.Close()
-	r.open = slices.DeleteFunc(r.open, func(other *source) bool { return other == s })
-	if r.now == s {
+// opened returns the source of a file that is open, nil if it is not.
+func (r *Reader) opened(info fs.FileInfo) *source {
+	if i := slices.IndexFunc(r.open, func(o *source) bool { return os.SameFile(o.info, info) }); i >= 0 {
+		return r.open[i]
+	}
+	return nil
+}
+
+// hold has a file stay open.
+func (r *Reader) hold(s *source) (err error) {
+	if s.f == nil {
+		if err = s.open(); err == nil {
+			r.open = append(r.open, s)
+		}
+	}
+	return err
+}
+
+// rewind lets go of how far a file was read. That is found out when its turn comes.
+func (r *Reader) rewind(s *source) {
+	if s.progress, s.hole = (progress{}), 0; r.now == s {
 		r.now = nil
 	}
 }
 
-// begunAnew lets go of a file that has another text by now. The rest of the one before may be in a copy.
-func (r *Reader) begunAnew(s *source) {
-	alsoOpen := func(o *source) bool { return o != s && o.at.offset == s.at.offset && bytes.Equal(o.at.tail, s.at.tail) }
-	if (!s.ended || len(s.rest) > 0) && !slices.ContainsFunc(r.open, alsoOpen) {
-		t := s.at.text(s.info, nil, false)
-		r.lost = &t
+// drop closes a file. If all of it was read, it still holds its text.
+func (r *Reader) drop(s *source) {
+	if t := r.past.of(s.info); t != nil && t.readAll(s.info) && !s.gone && !s.live {
+		r.done[idOf(s.info)] = true
 	}
-	r.emptied(s.info)
-	r.drop(s)
+	if s.f != nil {
+		s.f.Close()
+	}
+	s.f = nil
+	r.rewind(s)
+	r.open = slices.DeleteFunc(r.open, func(other *source) bool { return other == s })
 }

@@ -1,9 +1,11 @@
 package logfile
 
 import (
+	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"io"
 	"io/fs"
 	"slices"
 	"time"
@@ -11,8 +13,20 @@ import (
 
 // Past is what was read of the files of a log. It is kept as JSON.
 type Past struct {
-	Texts []Text    `json:"texts"`          // the one that was read last is the last
-	Older time.Time `json:"older,omitzero"` // rotated files that were changed last by then, and are none of these, were read before
+	Texts  []Text    `json:"texts"`          // the one that was read last is the last
+	Older  time.Time `json:"older,omitzero"` // rotated files that were changed last by then, and stand before one of these, were read before
+	Places []Place   `json:"places,omitempty"`
+}
+
+// of returns the text that a file had last, nil if there is none. Where files have no inodes, its size and its time have to tell.
+func (p *Past) of(info fs.FileInfo) *Text {
+	of := idOf(info)
+	for i := range p.Texts {
+		if t := &p.Texts[i]; of == (id{t.Device, t.Inode}) && (of.inode != 0 || t.readAll(info)) {
+			return t
+		}
+	}
+	return nil
 }
 
 // Again is the Past of somebody who looks once more at what was read, and at nothing older.
@@ -23,21 +37,22 @@ func (p Past) Again() Past {
 			oldest = t.Changed
 		}
 	}
-	return Past{Older: oldest.Add(-time.Second)}
+	return Past{Older: oldest.Add(-time.Second), Places: p.Places}
 }
 
 // Text is what was read of a file. Its bytes say which that is, whatever it is called by now, and if it was compressed or copied.
 type Text struct {
-	Offset int64  `json:"offset"` // in the file as it was before it was compressed, without NUL bytes at its beginning
-	Begins string `json:"begins"` // digest of its first bytes
-	Before string `json:"before"` // digest of the bytes before Offset
+	Offset int64  `json:"offset"`         // in the file as it was before it was compressed, without NUL bytes at its beginning
+	Begins string `json:"begins"`         // digest of its first bytes
+	Before string `json:"before"`         // digest of the bytes before Offset
+	Line   string `json:"line,omitempty"` // digest of the last line among these that has a time
 	Marks  []Mark `json:"marks,omitempty"`
 
 	Device  uint64    `json:"device"` // the file that had it last
 	Inode   uint64    `json:"inode"`
 	Changed time.Time `json:"changed"`
 	Size    int64     `json:"size,omitempty"` // of the file, if all of it was read
-	Live    bool      `json:"live,omitempty"` // somebody wrote it to this file, which is no copy
+	Live    bool      `json:"live,omitempty"` // it is that of the present file, and may go on
 }
 
 // Mark is a place that was passed. They tell how much of the text is in a file that has less of it: one that lost its end in a crash, or a copy that was
@@ -81,18 +96,18 @@ func (e edges) with(b []byte) edges {
 }
 
 // edges returns those at a place that the text has.
-func (b *body) edges(offset int64) (e edges, err error) {
-	e.offset = offset
-	if e.head, _, err = b.before(min(edge, offset)); err == nil {
-		e.tail, _, err = b.before(offset)
-	}
-	return e, err
+func (b *body) edges(offset int64) edges {
+	return edges{offset, b.before(min(edge, offset)), b.before(offset)}
 }
 
 // text describes what was read of a file up to a place.
 func (e edges) text(info fs.FileInfo, marks []Mark, all bool) Text {
 	t := Text{Offset: e.offset, Begins: digest(e.head), Before: digest(e.tail), Changed: info.ModTime()}
-	t.Device, t.Inode = identity(info)
+	of := idOf(info)
+	t.Device, t.Inode = of.device, of.inode
+	if line := timed(e.tail); line != nil {
+		t.Line = digest(line)
+	}
 	t.Marks = slices.Clone(marks)
 	if e.offset > 0 && (len(marks) == 0 || marks[len(marks)-1].Offset < e.offset) {
 		t.Marks = append(t.Marks, Mark{t.Offset, t.Before})
@@ -108,106 +123,100 @@ func (e edges) text(info fs.FileInfo, marks []Mark, all bool) Text {
 	return t
 }
 
+// id tells a file from all others that are there at the same time. It is zero where the system does not say it.
+type id struct{ device, inode uint64 }
+
 // of reports whether a file is the one that had the text last.
-func (t *Text) of(info fs.FileInfo) bool {
-	device, inode := identity(info)
-	return inode != 0 && device == t.Device && inode == t.Inode
+func (t *Text) of(info fs.FileInfo) bool { return t.Inode != 0 && idOf(info) == id{t.Device, t.Inode} }
+
+// is reports whether two texts are the same one, of the same file.
+func (t *Text) is(other Text) bool {
+	return other.Device == t.Device && other.Inode == t.Inode && other.Offset == t.Offset && other.Before == t.Before
 }
 
-// has reports whether the text was written to this file, which still has all of it.
-func (t *Text) has(b *body) bool { return t.Live && t.whole(b) }
-
-// whole reports whether the file that had the text last still has all of it.
-func (t *Text) whole(b *body) bool {
-	if t.Offset == 0 || b.packed || !t.of(b.info) {
-		return false
-	}
-	offset, err := t.in(b, false)
-	return err == nil && offset == t.Offset
-}
-
-// readAll reports whether a file was read to its end, and is unchanged.
+// readAll reports whether the file that had the text last was read to its end, and is unchanged.
 func (t *Text) readAll(info fs.FileInfo) bool {
-	return t.of(info) && t.Size > 0 && t.Size == info.Size() && t.Changed.Equal(info.ModTime())
+	return t.Size > 0 && t.Size == info.Size() && t.Changed.Equal(info.ModTime())
 }
 
-// stays reports whether the file that is written to can still have this text. If that is short and has no times, another file or a later time of the same
-// size means that somebody wrote the same once more.
-func (t *Text) stays(b *body, late time.Duration) bool {
-	_, inode := identity(b.info)
-	if t.Offset >= short || inode == 0 || t.Size == b.info.Size() && t.Changed.Equal(b.info.ModTime()) {
-		return true
-	}
-	if inode == t.Inode && !again(b.info, t.Size, t.Changed, late) {
-		return true
-	}
-	e, err := b.edges(t.Offset)
-	return err == nil && e.dated()
+// begins reports whether a file begins as the text does, as far as it goes.
+func (t *Text) begins(b *body) bool {
+	n := min(edge, t.Offset)
+	head := b.before(n)
+	return n > 0 && (int64(len(head)) < n || digest(head) == t.Begins)
 }
 
-// dated reports whether lines of a text have times. The same bytes are the same lines then, and nobody wrote them once more.
-func (e edges) dated() bool {
-	for _, part := range [][]byte{e.head, e.tail} {
-		for line := range bytes.Lines(part) {
-			if _, ok := Time(line, time.Now()); ok || syslog.Match(line) {
-				return true
+// in reports whether a file has all of the text.
+func (t *Text) in(b *body) bool { return t.begins(b) && digest(b.before(t.Offset)) == t.Before }
+
+// unique reports whether nobody writes once more what a file has of the text: it is long, or its lines have times.
+func (t *Text) unique(b *body) bool { return t.Offset >= short || b.edges(t.Offset).dated() }
+
+// dated reports whether lines of a text have times.
+func (e edges) dated() bool { return timed(e.tail) != nil || timed(e.head) != nil }
+
+// timed returns the last complete line that has a time, nil if none has.
+func timed(text []byte) []byte {
+	for _, line := range slices.Backward(slices.Collect(bytes.Lines(text))) {
+		if line[len(line)-1] != '\n' || bytes.IndexByte(line, ':') < 0 {
+			continue
+		}
+		if _, ok := Time(line, time.Now()); ok || !HasYear(line) {
+			return line
+		}
+	}
+	return nil
+}
+
+// cut returns the last mark that a file has which ends before the text does, 0 if it is no beginning of the text.
+func (t *Text) cut(b *body) int64 {
+	if len(t.Marks) == 0 || !t.begins(b) || b.size() >= t.Offset {
+		return 0
+	}
+	for _, m := range slices.Backward(t.Marks) {
+		if m.Offset > b.size() {
+			continue
+		}
+		if digest(b.before(m.Offset)) == m.Before {
+			return m.Offset
+		}
+		break
+	}
+	return 0
+}
+
+// resumed returns where the present file goes on behind a unique text, whatever its inode is: it may have been put back, edited, or have lost its end
+// in a crash. It is 0 for a file that has nothing of the text.
+func (t *Text) resumed(b *body) int64 {
+	if t.in(b) {
+		if t.unique(b) || idOf(b.info).inode == 0 {
+			return t.Offset
+		}
+		return 0
+	}
+	if t.Line != "" {
+		lines := bufio.NewScanner(io.NewSectionReader(b.f, b.hole, min(b.size(), 2*t.Offset+short)))
+		lines.Buffer(nil, longest)
+		at := int64(0)
+		lines.Split(func(data []byte, _ bool) (int, []byte, error) {
+			n := bytes.IndexByte(data, '\n') + 1
+			if at += int64(n); n == 0 {
+				return 0, nil, nil
+			}
+			return n, data[:n], nil
+		})
+		for lines.Scan() { // whoever reads the lines meets an error too
+			if digest(lines.Bytes()) == t.Line {
+				return at
 			}
 		}
 	}
-	return false
-}
-
-// again reports whether a file of which all was read has the same size, and was written since. While it is written, its time may be ahead of its size.
-func again(info fs.FileInfo, size int64, changed time.Time, late time.Duration) bool {
-	return size > 0 && info.Size() == size && info.ModTime().After(changed) && quiet(info, late)
-}
-
-// line returns where the line begins that a place is in, which has so much before it. If that is too far, it returns 0.
-func (b *body) line(offset int64) (int64, error) {
-	text := make([]byte, short)
-	if _, err := b.read(text, offset-short); err != nil {
-		return 0, err
-	}
-	end := bytes.LastIndexByte(text, '\n') + 1
-	if end == 0 {
-		return 0, nil
-	}
-	return offset - short + int64(end), nil
-}
-
-// in returns up to where a file has the text. If it has less than was read, rest says whether what follows may be new: a file that lost its end goes on
-// there, and a copy does not.
-func (t *Text) in(b *body, rest bool) (int64, error) {
-	head, there, err := b.before(min(edge, t.Offset))
-	if err != nil || t.Offset == 0 || there && digest(head) != t.Begins {
-		return 0, err
-	}
-	tail, there, err := b.before(t.Offset)
-	if err != nil || there && digest(tail) == t.Before {
-		return t.Offset, err
-	}
-	if there && !rest {
-		return 0, nil
-	}
-	size, err := b.size()
-	if err != nil {
-		return 0, err
-	}
 	for _, m := range slices.Backward(t.Marks) {
-		if m.Offset > size {
-			continue
-		}
-		if tail, _, err = b.before(m.Offset); err != nil {
-			return 0, err
-		}
-		switch has := digest(tail) == m.Before; {
-		case has && rest && m.Offset >= short:
-			return b.line(m.Offset)
-		case has && !rest:
-			return size, nil
-		case !rest:
-			return 0, nil
+		if m.Offset >= short && t.begins(b) && digest(b.before(m.Offset)) == m.Before {
+			if end := bytes.LastIndexByte(b.part(m.Offset-short, short), '\n'); end >= 0 {
+				return m.Offset - short + int64(end) + 1
+			}
 		}
 	}
-	return 0, nil
+	return 0
 }
