@@ -1,11 +1,13 @@
 package aofclient
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -47,15 +49,8 @@ func (c *Client) readAll(ctx context.Context, o *aof.StoreReaderOptions, yield f
 	if err != nil {
 		return err
 	}
-	var end uint64 // the last place, if there is one
-	if o.ToNewest {
-		newest, err := c.End(ctx)
-		if err != nil {
-			return err
-		}
-		end = newest.Place
-	}
-	for {
+	var end *aof.Position // of a loop with ToNewest
+	for left := cmp.Or(o.Last, math.MaxUint64); ; {
 		begin.Set("prefix", o.Prefix)
 		if o.Names != nil {
 			begin.Set("names", string(names))
@@ -65,14 +60,18 @@ func (c *Client) readAll(ctx context.Context, o *aof.StoreReaderOptions, yield f
 			begin.Set("keep_going", "true")
 		}
 		page, err := c.pageOfAll(ctx, begin, !o.ToNewest)
+		if err == nil && o.ToNewest && end == nil { // behind the first page, for which the server has counted the Last records
+			end = new(aof.Position)
+			*end, err = c.End(ctx)
+		}
 		if err != nil {
 			return err
 		}
 		for _, r := range page.records {
-			if o.ToNewest && r.Place > end {
+			if o.ToNewest && (r.Place > end.Place || left == 0) {
 				return nil
 			}
-			if (o.Only == nil || o.Only(r.Stream)) && !yield(r, nil) {
+			if left--; (o.Only == nil || o.Only(r.Stream)) && !yield(r, nil) {
 				return nil
 			}
 		}

@@ -126,3 +126,17 @@ func TestDamageAmongAllStreams(t *testing.T) {
 	text, _ := names(t, c, aof.StoreReaderOptions{KeepGoing: true})
 	equal(t, text, "a1 b1 b3")
 }
+
+// Records that are appended while the loop begins leave the number of the last ones as it is.
+func TestTheLastRecordsOfAllStreamsOfABusyStore(t *testing.T) {
+	s := serve(t)
+	busy := s.stream("busy", "1", "2", "3")
+	s.instead(func(w http.ResponseWriter, r *http.Request) {
+		if _, err := busy.Append(r.Context(), []byte("more")); err != nil {
+			t.Error(err)
+		}
+		s.h.ServeHTTP(w, r)
+	})
+	_, after := names(t, s.client(nil), aof.StoreReaderOptions{Last: 2, ToNewest: true})
+	equal(t, len(after), 2)
+}

@@ -61,6 +61,9 @@ type Options struct {
 	// start, or the address may be wrong. 0 means DefaultFirstWait; a negative time is no wait. Calls with a deadline wait until then, and once a
 	// server has answered, all calls wait until their context ends.
 	FirstWait time.Duration
+	// MostWait limits how long any call waits for a server that is not reached, or is being stopped or started. It is for programs that have
+	// something else to do meanwhile. 0 is no limit; a negative time is no wait. A server that is only busy is waited for all the same.
+	MostWait time.Duration
 	// SoleWriter promises that nobody else appends the same records at the same place. That holds if this Client is the only writer of the
 	// streams that it appends to, and also if each record has something of its own in it, such as an id.
 	//

@@ -105,13 +105,15 @@ func (t *tries) next(ctx context.Context, f *failure) error {
 		deadline = true
 	}
 	unmet := !t.c.met.Load() && !t.doubt && !deadline && time.Since(t.began) >= t.c.o.FirstWait
-	if !f.passes || t.doubt && !t.rq.again || unmet {
+	waits := t.pause.n > 0 || f.after > 0 // the second attempt follows at once
+	away := t.c.o.MostWait != 0 && waits && !f.reached && time.Since(t.began) >= t.c.o.MostWait
+	if !f.passes || t.doubt && !t.rq.again || unmet || away {
 		if f.maybe && !f.reached {
 			t.c.link.doubted(f)
 		}
 		return t.final(f.err)
 	}
-	t.c.link.retried(ctx, t.rq, f, t.pause.n > 0 || f.after > 0)
+	t.c.link.retried(ctx, t.rq, f, waits)
 	if t.rq.trouble != nil {
 		t.rq.trouble.Store(new(f.err.Error()))
 	}

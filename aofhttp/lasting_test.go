@@ -245,7 +245,7 @@ func TestAWrappedResponseWriter(t *testing.T) {
 	through(func(w http.ResponseWriter) http.ResponseWriter { return plainWriter{w} })
 	for _, accept := range []string{"*/*", "application/vnd.aof.items"} {
 		s.ask("GET", "/v1/streams/n/records?limit=all", "", "Accept", accept).gives(200) // it has an end, and can be sent then
-		p := s.ask("GET", "/v1/streams/n/records?follow=true&to=1", "", "Accept", accept).refused(500, "internal")
+		p := s.ask("GET", "/v1/streams/n/records?follow=true&to=2", "", "Accept", accept).refused(500, "internal")
 		if !strings.Contains(p.Detail, "plainWriter") || !strings.Contains(p.Detail, "Unwrap") {
 			t.Errorf("it does not say why: %s", p.Detail)
 		}

@@ -60,7 +60,7 @@ var abouts = map[string]about{
 	"GET /metrics":                           {"Numbers for Prometheus.", 200, plainText, nil},
 	"GET /v1/openapi.json":                   {"This description.", 200, object{}, nil},
 	"POST /v1/command":                       {"Run a verb of the command aof, which needs rights of its own. aofhttp.RunLocal and aofhttp.RunAt send it.", 200, anyBytes, anyBytes},
-	"GET /v1/caller":                         {"Say who asks, and what that may do with the store, and with a stream.", 200, callerAnswer{}, nil},
+	"GET /v1/caller":                         {"Say who asks, and what that may do with the store, and with a stream.", 200, wire.CallerAnswer{}, nil},
 	"GET /v1/streams":                        {"List the streams that the caller has any right for, sorted by name.", 200, streamsPage{}, nil},
 	"GET /v1/records":                        {"Read the records of all streams that the caller may read, in the order in which they were accepted.", 200, readForms, nil},
 	"PUT /v1/streams/{stream}":               {"Make a stream, or find it: then the status is 200.", 201, described{}, createAsk{}},

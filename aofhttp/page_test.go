@@ -62,10 +62,10 @@ func TestACallerIsToldWhatItMayDo(t *testing.T) {
 	for _, row := range []struct {
 		grants, path, want string
 	}{
-		{"list:* read:orders", "", `{"name":"somebody","may":[]}`},
-		{"list:* read:orders", "?stream=orders", `{"name":"somebody","may":["list","read"]}`},
-		{"admin", "", `{"name":"somebody","may":["admin","watch"]}`},
-		{"watch", "?stream=x", `{"name":"somebody","may":["watch"]}`},
+		{"list:* read:orders", "", `{"name":"somebody","may":[],"max_record":16777216,"max_batch":33554432}`},
+		{"list:* read:orders", "?stream=orders", `{"name":"somebody","may":["list","read"],"max_record":16777216,"max_batch":33554432}`},
+		{"admin", "", `{"name":"somebody","may":["admin","watch"],"max_record":16777216,"max_batch":33554432}`},
+		{"watch", "?stream=x", `{"name":"somebody","may":["watch"],"max_record":16777216,"max_batch":33554432}`},
 		{"", "", `{"name":"","may":[],"refused":"aof: invalid"}`},
 	} {
 		s := serve(t, aofhttp.Options{Allow: allowing(strings.Fields(row.grants)...)})

@@ -65,9 +65,9 @@ func (c *call) readFrom(from shelf, ask *readAsk) error {
 		return err
 	}
 	switch {
-	case ask.follow:
+	case ask.follow && (ask.form != formItems || !from.hasEnd(ask)): // a reader that waits for nothing needs no place among the followers
 		return c.follow(from, ask)
-	case ask.all:
+	case ask.follow, ask.all:
 		return c.scan(from, ask)
 	}
 	return c.page(from, ask)

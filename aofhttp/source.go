@@ -55,6 +55,8 @@ type shelf interface {
 	after(ctx context.Context, at spot, toNewest bool) (source, error)
 	// isAtEnd reports whether nothing is there yet behind the place that is asked for.
 	isAtEnd(ask *readAsk) bool
+	// hasEnd reports whether the last record that is asked for is there.
+	hasEnd(ask *readAsk) bool
 	// bound ends what is asked for with the newest record, and says in the header which it is, if that is one number.
 	bound(ask *readAsk, h http.Header)
 }
@@ -135,6 +137,8 @@ func (s oneStream) isAtEnd(ask *readAsk) bool {
 	return ask.FromCursor.Stream == s.Begin().Stream && ask.FromCursor.Seq == s.Bounds().Durable
 }
 
+func (s oneStream) hasEnd(ask *readAsk) bool { return ask.To != 0 && ask.To <= s.Bounds().Durable }
+
 func (s oneStream) bound(ask *readAsk, h http.Header) {
 	newest := s.Bounds().Durable
 	if ask.To == 0 || ask.To > newest {
@@ -182,6 +186,8 @@ func (s allStreams) reader(ctx context.Context, o aof.StoreReaderOptions) (sourc
 }
 
 func (s allStreams) isAtEnd(ask *readAsk) bool { return ask.among.Place == s.c.h.store.End().Place }
+
+func (allStreams) hasEnd(*readAsk) bool { return false }
 
 func (allStreams) bound(ask *readAsk, _ http.Header) { ask.ToNewest = true }
 

@@ -98,35 +98,6 @@ func frees(s *aof.Store) (most []checkup.Freed) {
 	return most[:min(3, len(most))]
 }
 
-// describeCaller answers with who asks, and what that may do with a stream and with the store. Who is not let in is told why: whoever asks for
-// a token finds out here whether one is needed.
-func (c *call) describeCaller() error {
-	var err error
-	if c.caller, err = c.identify(); err != nil {
-		return c.answer(http.StatusOK, &callerAnswer{May: []string{}, Refused: err.Error()})
-	}
-	who := callerAnswer{Name: c.caller.Name, May: []string{}}
-	stream := c.query.Get("stream")
-	for i := range rightNames[1:] {
-		right := Right(i + 1)
-		of := stream
-		if right.ofStore() {
-			of = ""
-		}
-		if (stream != "" || right.ofStore()) && c.may(right, of) == nil {
-			who.May = append(who.May, right.String())
-		}
-	}
-	return c.answer(http.StatusOK, &who)
-}
-
-type callerAnswer struct {
-	Name string   `json:"name"`
-	May  []string `json:"may"` // the rights that it has
-
-	Refused string `json:"refused,omitempty"` // why it is not let in
-}
-
 // pageAsk reads which page of a list is wanted.
 func (c *call) pageAsk() (after uint64, limit int, err error) {
 	if after, _, err = c.number("after", 0); err != nil {

@@ -1,0 +1,35 @@
+package aofhttp
+
+import (
+	"net/http"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/wire"
+)
+
+// describeCaller answers with who asks, what that caller may do with a stream and with the store, and what the store takes. A caller that is not
+// let in is told why: whoever asks for a token finds out here whether one is needed.
+func (c *call) describeCaller() error {
+	var err error
+	if c.caller, err = c.identify(); err != nil {
+		return c.answer(http.StatusOK, &wire.CallerAnswer{May: []string{}, Refused: err.Error()})
+	}
+	o, recovery := c.h.store.Options(), c.h.store.Recovery()
+	who := wire.CallerAnswer{Name: c.caller.Name, May: []string{}, MaxRecord: o.MaxRecord, MaxBatch: min(o.MaxBatch, c.h.o.MaxBody), Waits: o.WhenFull == aof.WaitWhenFull}
+	who.Incomplete = recovery.ReadOnly != nil && len(recovery.Damage) > 0
+	stream := c.query.Get("stream")
+	for i := range rightNames[1:] {
+		right := Right(i + 1)
+		of := stream
+		if right.ofStore() {
+			of = ""
+		}
+		if (stream != "" || right.ofStore()) && c.may(right, of) == nil {
+			who.May = append(who.May, right.String())
+		}
+	}
+	if recovery.ReadOnly != nil && stream != "" && c.may(Append, stream) == nil {
+		who.ReadOnly = ProblemOf(recovery.ReadOnly).Detail
+	}
+	return c.answer(http.StatusOK, &who)
+}

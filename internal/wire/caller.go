@@ -1,0 +1,16 @@
+package wire
+
+// CallerAnswer is who asks a server, and on which terms.
+type CallerAnswer struct {
+	Name string   `json:"name"`
+	May  []string `json:"may"` // the rights that the caller has
+
+	Refused string `json:"refused,omitempty"` // why the caller is not let in; then the fields below are left out
+
+	MaxRecord  int64 `json:"max_record,omitempty"`      // bytes of the longest record
+	MaxBatch   int64 `json:"max_batch,omitempty"`       // bytes of the largest append
+	Waits      bool  `json:"waits_when_full,omitempty"` // the store wants appends to wait for room
+	Incomplete bool  `json:"incomplete,omitempty"`      // damage may hide streams, or their last records
+
+	ReadOnly string `json:"read_only,omitempty"` // why the store was opened read-only, for a caller that may append to the stream
+}
