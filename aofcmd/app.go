@@ -71,17 +71,14 @@ type app struct {
 	theirs  string                    // the time zone of the clocks there: see zoneName
 	rest    string                    // how far the verb had come when the program ended that ran it before
 	endless atomic.Bool               // the verb ends only when somebody ends it
-	behind  aof.Cursor                // of a record that the stream has to have, or an append appends nothing: see piece
 
 	// Of a verb that runs elsewhere.
-	serverURL, tokenFile string    // --server and --token-file
-	server               *url.URL  // where the store is, nil for this machine
-	secret               string    // of the token
-	dates                []string  // flags with the times that the clocks here show
-	args                 []string  // the command line
-	inputs               inputs    // what the verb reads
-	part                 io.Reader // what it reads instead of the file that it is to follow
-	piece                bool      // that is one batch, or none: see shipper
+	serverURL, tokenFile string   // --server and --token-file
+	server               *url.URL // where the store is, nil for this machine
+	secret               string   // of the token
+	dates                []string // flags with the times that the clocks here show
+	args                 []string // the command line
+	unused               bool     // it was told that settings have no effect
 }
 
 func (a *app) execute(ctx context.Context, args []string) int {
@@ -118,7 +115,7 @@ has open. The secret of a token for it is in AOF_TOKEN, or in the file that --to
 
 These verbs need the store for themselves: append, cat, seal, upload, hydrate, evict,
 trim, retention run, retention set, rm, forget, mend and serve. While aof serve has it open, all but
-serve work as well: the server runs them. The verbs ls, info, segments, verify, backup,
+serve work as well, through the server. The verbs ls, info, segments, verify, backup,
 journal, retention show, retention plan, cat --read-only and cat -f only look. They take no
 lock, so they work alongside a running program and on a read-only disk, and show the state
 at the moment they start. So does cat where the program that has the store open runs no verbs.
@@ -267,6 +264,11 @@ func (a *app) withStore(ctx context.Context, create bool, use func(*aof.Store) e
 	if a.open != nil {
 		return a.withOpen(use)
 	}
+	return a.withOwn(ctx, create, use, func(locked error) error { return a.elsewhere(ctx, locked) })
+}
+
+// withOwn opens the store, runs use and closes it. If another program has the store, beside decides: ErrLocked has the opening tried again.
+func (a *app) withOwn(ctx context.Context, create bool, use func(*aof.Store) error, beside func(locked error) error) error {
 	e, err := a.settle(ctx, create)
 	if err != nil {
 		return err
@@ -283,7 +285,7 @@ func (a *app) withStore(ctx context.Context, create bool, use func(*aof.Store) e
 		err := a.patiently(ctx, func() (err error) {
 			isNew = create && errors.Is(a.checkDir(false), aof.ErrNotFound)
 			if s, err = aof.Open(ctx, a.dir, &o); errors.Is(err, aof.ErrLocked) && a.log == nil {
-				err = a.elsewhere(ctx, err)
+				err = beside(err)
 			}
 			return err
 		})

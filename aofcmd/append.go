@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,13 +9,11 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/aof2/aof"
-	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -96,14 +95,14 @@ func (a *app) appendCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if follow && a.part == nil && a.open == nil {
+			if follow && a.open == nil {
 				if err := wantsLines(cmd.Flags(), args); err != nil {
 					return err
 				}
 				return a.followFile(cmd.Context(), args[0], args[1], state)
 			}
-			a.piece, a.behind = follow, behind.cursor
-			return a.append(cmd.Context(), args[0], args[1:], cut, skip.value, aof.Seq(expect.value))
+			ap := &appender{piece: follow, behind: behind.cursor, skip: skip.value, skips: skip.value, expect: aof.Seq(expect.value)}
+			return a.append(cmd.Context(), ap, args[0], args[1:], cut)
 		},
 	}
 	f := cmd.Flags()
@@ -169,62 +168,41 @@ func (o *cutOptions) cutter(given bool) (func(limit int64) cutter, error) {
 	}, nil
 }
 
-// append appends the files, without the first records if they are to be skipped. expect is what the first one that is appended has to
-// become, 0 is anything.
-func (a *app) append(ctx context.Context, name string, files []string, cut func(limit int64) cutter, skip uint64, expect aof.Seq) error {
+// append appends the files.
+func (a *app) append(ctx context.Context, ap *appender, name string, files []string, cut func(limit int64) cutter) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	inputs, err := a.openInputs(files)
+	ins, err := a.openInputs(files)
 	if err != nil {
 		return err
 	}
-	defer inputs.close()
-	a.inputs = inputs
+	defer ins.close()
 	a.writes, a.retains = true, true
-	a.endless.Store(true) // nobody knows whether more input comes
-	create := expect <= 1 // a later record is expected of what there is
-	return a.withStore(ctx, create, func(s *aof.Store) error {
-		stream, err := s.Stream(ctx, name)
-		missing := create && errors.Is(err, aof.ErrNotFound)
-		if missing {
-			err = a.may(aofhttp.Create, name)
+	ap.done.Stream, ap.progress, ap.note, ap.args = name, a.newProgress(), a.note, a.args
+	if a.open != nil {
+		return a.carried(ctx, ap, ins, cut)
+	}
+	return a.withTarget(ctx, name, ap.expect, func(to target) error {
+		ap.to = to
+		if far, is := to.(*farTarget); is {
+			ap.lasting = &lastingTarget{farTarget: far, patience: a.lockWait}
+			ap.to, a.lockWait = ap.lasting, 0 // it waits by itself from here on
 		}
-		if err != nil {
-			return streamError(a.dir, name, s.Recovery(), err)
-		}
-		if r := s.Recovery().ReadOnly; r != nil && (expect != 0 || missing) {
-			return r // where records may be hidden, what is next tells nothing
-		}
-		ap := &appender{
-			stream: stream, piece: a.piece, behind: a.behind, skip: skip, skips: skip, expect: expect, limit: a.settings.options.MaxRecord, progress: a.newProgress(), note: a.note, args: a.args, start: time.Now(), hold: a.hold,
-		}
-		ap.done.Stream = name
-		ap.store = s
-		ap.waits = sync.OnceFunc(func() { a.noteWait(s) })
-		if err := ap.resume(ctx, a.rest); err != nil {
-			return err
-		}
-		ap.lacks = ap.lacksRecord(ctx)
-		if a.kept != nil {
-			ap.tally = newTally(ctx, a.kept, ap.rest())
-		}
-		failed := ap.all(ctx, inputs, cut)
-		ap.progress.done()
-		unsettled := ap.settle(ctx)
-		ap.tally.end()
-		if len(inputs) == 1 && ap.handsOver(ctx, failed, unsettled) { // as whoever holds the input counts on: see relay.carry
-			a.note("%s. Of this input %s durable by now, and the rest follows when that has started again", errEnds, isAre(ap.done.Records, "record"))
-			return &ranElsewhere{exitUnavailable}
-		}
-		if unsettled == nil && (failed == nil || ap.done.Records > 0 || a.json && ap.done.Expected != 0) {
-			unsettled = a.report(ap.report(ctx), ap.text)
-		}
-		if ap.skip > 0 && errors.Is(failed, errSkipped) { // nothing was appended
-			return failed
-		}
-		return ap.explain(failed, unsettled)
+		failed, unsettled := ap.run(ctx, ins, cut)
+		return a.ended(ap, ap.done, failed, unsettled)
 	})
+}
+
+// ended prints the report of an append, and explains what kept it from its end.
+func (a *app) ended(ap *appender, report any, failed, unsettled error) error {
+	if unsettled == nil && (failed == nil || ap.done.Records > 0 || a.json && ap.done.Expected != 0) {
+		unsettled = a.report(report, ap.text)
+	}
+	if ap.skip > 0 && errors.Is(failed, errSkipped) { // nothing was appended
+		return failed
+	}
+	return ap.explain(failed, unsettled)
 }
 
 // input is one place that records come from.
@@ -243,10 +221,6 @@ func (a *app) openInputs(files []string) (inputs, error) {
 	}
 	var ins inputs
 	for _, name := range files {
-		if a.part != nil {
-			ins = append(ins, input{name, a.part})
-			continue
-		}
 		if a.next != nil {
 			if name == "-" {
 				name = "stdin"
@@ -285,34 +259,33 @@ func (ins inputs) close() {
 // batch without waiting for the disk, so that reading, copying and syncing
 // overlap; settle waits for all of them at the end.
 type appender struct {
-	stream   *aof.Stream // nil as long as there is none: the first records make it, or the end of an input without any
-	store    *aof.Store
-	piece    bool       // the input is one batch, or none
-	behind   aof.Cursor // of a record that the stream has to have
-	lacks    bool       // it does not, and nothing is appended: see piece
-	unread   bool       // that record cannot be read, and may be another one
-	skip     uint64     // records at the beginning of the input that are still to be passed over
-	skips    uint64     // how many that were
-	expect   aof.Seq    // what the next record has to become; 0 is anything
-	limit    int64      // bytes of the longest record
+	to       target
+	lasting  *lastingTarget // the same, if another program serves the store
+	skip     uint64         // records at the beginning of the input that are still to be passed over
+	skips    uint64         // how many that were
+	expect   aof.Seq        // what the next record has to become; 0 is anything
 	progress *progress
-	waits    func() // called when a batch has not been accepted for a while
 	note     func(format string, args ...any)
 	args     []string // the command line
 	start    time.Time
 	done     wire.Appended // accepted so far; durable once settle returned nil
-	tally    *tally        // nil where nobody asks
 	batches  []accepted    // not known to be durable yet, oldest first
 	durably  accepted      // the last that is
 	there    *overlap      // nil while the input is appended
 
-	hold    func(int64) error // see aofhttp.Command; nil where nobody counts
-	held    int64
-	in      string            // the input being read
-	before  map[string]uint64 // how many lines and records of it were cut by the program that ran this before
-	records []aof.Entry       // gathered, not handed over
-	ends    []int64           // of each of them in the input
-	bytes   int               // of them
+	in      string      // the input being read
+	records []aof.Entry // gathered, not handed over
+	ends    []int64     // of each of them in the input
+	bytes   int         // of them
+	future  bool        // it was told that an event time lies far in the future
+
+	// Of an append that was typed elsewhere: see carried.
+	piece  bool              // the input is one batch, or none
+	behind aof.Cursor        // of a record that the stream has to have
+	tally  *tally            // nil where nobody asks
+	hold   func(int64) error // see aofhttp.Command; nil where nobody counts
+	held   int64
+	before map[string]uint64 // how many lines and records of the input were cut by the program that ran this before
 }
 
 // accepted is a batch that was accepted: its last record, and how many were by then. Those of others may lie in between.
@@ -321,20 +294,25 @@ type accepted struct {
 	records uint64
 }
 
+// run appends the inputs, and waits until all that was accepted is durable.
+func (ap *appender) run(ctx context.Context, ins inputs, cut func(limit int64) cutter) (failed, unsettled error) {
+	ap.start = time.Now()
+	failed = ap.all(ctx, ins, cut)
+	ap.progress.done()
+	return failed, ap.settle(ctx)
+}
+
 // all appends every record of every input.
 func (ap *appender) all(ctx context.Context, ins inputs, cut func(limit int64) cutter) error {
 	defer func() { ap.there.close() }()
 	for i, in := range ins {
-		if ap.lacks {
-			break
-		}
 		ap.in = in.name
 		if i == 0 {
-			if err := ap.expected(); err != nil {
+			if err := ap.expected(ctx); err != nil {
 				return err
 			}
 		}
-		if err := ap.input(ctx, in.r, cut(ap.limit)); err != nil {
+		if err := ap.input(ctx, in.r, cut(cmp.Or(ap.to.maxRecord(), aof.DefaultMaxBatch)), i == len(ins)-1); err != nil {
 			return ap.there.end(err)
 		}
 	}
@@ -347,50 +325,20 @@ func (ap *appender) all(ctx context.Context, ins inputs, cut func(limit int64) c
 			do: "check that this is the same input as before, from its beginning",
 		}
 	}
-	if ap.stream == nil {
-		var err error
-		ap.stream, err = ap.store.OpenStream(ctx, ap.done.Stream, nil)
-		return err
-	}
-	return nil
+	return ap.to.create(ctx)
 }
 
 // errSkipped says that the input ended before what is to be appended began.
 var errSkipped = errors.New("nothing is left of the input")
 
-// accept hands a batch to the stream, and makes that with it if there is none.
-func (ap *appender) accept(ctx context.Context, b *aof.Batch) (first aof.Seq, err error) {
-	if ap.stream == nil {
-		ap.stream, err = ap.store.BeginStream(ctx, ap.done.Stream, nil, b)
-		if err == nil {
-			return 1, nil
-		}
-		if errors.Is(err, aof.ErrExists) { // somebody was faster
-			ap.stream, err = ap.store.Stream(ctx, ap.done.Stream)
-		}
-		if err != nil {
-			return 0, err
-		}
-	}
-	return ap.stream.AppendBatch(ctx, b)
-}
-
-// bounds are those of the stream, and of one without records if there is none.
-func (ap *appender) bounds() aof.Bounds {
-	if ap.stream == nil {
-		return aof.Bounds{First: 1, Next: 1}
-	}
-	return ap.stream.Bounds()
-}
-
 // expected refuses a wrong expectation before any input is read, and where there is
 // none. The store compares again with each batch.
-func (ap *appender) expected() error {
-	next := ap.bounds().Next
+func (ap *appender) expected(ctx context.Context) error {
+	next := ap.to.bounds().Next
 	if ap.expect == 0 || ap.expect == next {
 		return nil
 	}
-	return ap.compare(&aof.MismatchError{Stream: ap.done.Stream, Expected: ap.expect, Next: next})
+	return ap.compare(ctx, &aof.MismatchError{Stream: ap.done.Stream, Expected: ap.expect, Next: next})
 }
 
 // holds counts what was read and is not appended, if that is much: whoever waits for input holds nothing.
@@ -407,10 +355,14 @@ func (ap *appender) holds(unfinished cutter) error {
 	return nil
 }
 
-func (ap *appender) input(ctx context.Context, r io.Reader, records cutter) error {
+// input appends one input, which may be the last.
+func (ap *appender) input(ctx context.Context, r io.Reader, records cutter, last bool) error {
 	stop := make(chan struct{})
 	defer close(stop)
 	chunks := readAhead(r, stop)
+	if ap.lasting != nil {
+		chunks = gathered(chunks, stop, func() { ap.lasting.ended.Store(last) })
+	}
 	for begun := false; ; begun = true {
 		select {
 		case <-ctx.Done():

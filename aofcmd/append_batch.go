@@ -32,14 +32,21 @@ func (ap *appender) take(ctx context.Context, records cutter) error {
 		entry := aof.Entry{Data: record}
 		if timed, is := records.(timedCutter); is {
 			entry.EventTime = timed.eventTime()
+			ap.noteFuture(entry.EventTime)
 		}
 		ap.records, ap.ends = append(ap.records, entry), append(ap.ends, records.taken())
 		ap.bytes += len(record)
 	}
 }
 
-// overBatch is by what a shipper knows that a piece is too large for one batch.
-const overBatch = "this is too much for one batch"
+// noteFuture tells once of an event time that is most likely a mistake. It is kept all the same.
+func (ap *appender) noteFuture(event time.Time) {
+	const century = 100 * 365 * 24 * time.Hour
+	if !ap.future && event.Sub(ap.start) > century {
+		ap.future = true
+		ap.note("%s has an event time in the year %d, which is kept as it is. If that was made from a number, look at its unit", quoteName(ap.in), event.Year())
+	}
+}
 
 // flush hands the gathered records to the store.
 func (ap *appender) flush(ctx context.Context) error {
@@ -60,10 +67,8 @@ func (ap *appender) hand(ctx context.Context, records []aof.Entry, ends []int64)
 	if ap.there != nil {
 		return ap.there.match(ctx, records)
 	}
-	long := time.AfterFunc(longWait, ap.waits)
-	first, err := ap.accept(ctx, &aof.Batch{Records: records, ExpectNext: ap.expect, Ack: aof.AckAccepted})
-	long.Stop()
-	if errors.Is(err, aof.ErrTooLarge) && n > 1 {
+	first, err := ap.to.append(ctx, &aof.Batch{Records: records, ExpectNext: ap.expect, Ack: aof.AckAccepted})
+	if isTooLarge(err) && n > 1 {
 		if ap.piece {
 			return &failure{code: exitUsage, err: err, what: overBatch, do: "send less at once"}
 		}
@@ -85,11 +90,11 @@ func (ap *appender) hand(ctx context.Context, records []aof.Entry, ends []int64)
 		for _, r := range records {
 			ap.done.Bytes += int64(len(r.Data))
 		}
-		ap.tally.accepted(ends[n-1], ap.stream, ap.rest())
+		ap.tally.accepted(ends[n-1], ap.to, ap.rest())
 	}
 	var refused *aof.MismatchError
 	if errors.As(err, &refused) {
-		if err = ap.compare(refused); err == nil {
+		if err = ap.compare(ctx, refused); err == nil {
 			err = ap.there.match(ctx, records)
 		}
 	}

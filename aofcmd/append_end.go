@@ -21,11 +21,19 @@ func (ap *appender) explain(failed, unsettled error) error {
 	if err == nil {
 		err = unsettled
 	}
+	if errors.Is(unsettled, aof.ErrDiverged) { // what was durable is not any more
+		return unsettled
+	}
 	durable := ap.durable()
 	stopped := &stoppedError{far: ap.far(durable), do: "go on with the same input: " + ap.again(durable), err: err}
 	if errors.Is(err, aof.ErrUnsettled) && ap.expect == 0 && len(ap.batches) > 0 {
 		first := ap.batches[0].last - aof.Seq(ap.batches[0].records-durable) + 1
 		ap.expect = first + aof.Seq(ap.done.Records-durable)
+		stopped.do = "go on with the same input, " + refusedIfThere + ap.again(durable)
+	}
+	var doubt *doubtError
+	if errors.As(err, &doubt) {
+		ap.expect = doubt.next
 		stopped.do = "go on with the same input, " + refusedIfThere + ap.again(durable)
 	}
 	var bad *inputError
@@ -72,7 +80,7 @@ func (ap *appender) again(durable uint64) string {
 
 // durable counts the accepted records that are known to be durable.
 func (ap *appender) durable() uint64 {
-	end := ap.bounds().Durable
+	end := ap.to.bounds().Durable
 	for len(ap.batches) > 0 && ap.batches[0].last <= end {
 		ap.durably, ap.batches = ap.batches[0], ap.batches[1:]
 	}
@@ -83,12 +91,12 @@ func (ap *appender) durable() uint64 {
 // wait, because it is one sync long and tells the user where to go on; a second
 // signal ends the process.
 func (ap *appender) settle(ctx context.Context) error {
-	ap.done.Next = ap.bounds().Next
+	ap.done.Next = ap.to.bounds().Next
 	if ap.done.Last == 0 {
 		ap.done.Seconds = time.Since(ap.start).Seconds()
 		return nil
 	}
-	err := ap.stream.WaitDurable(context.WithoutCancel(ctx), ap.done.Last)
+	err := ap.to.waitDurable(context.WithoutCancel(ctx), ap.done.Last)
 	ap.done.Seconds = time.Since(ap.start).Seconds()
 	return err
 }

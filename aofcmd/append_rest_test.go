@@ -2,7 +2,6 @@ package aofcmd
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"net"
@@ -47,7 +46,10 @@ func TestAppendTakesWhatCatPrints(t *testing.T) {
 		}
 		return string(r.Base64)
 	}
-	c.okPipe(c.run("cat", "orders", "--format", "json", "--cursor").stdout+"\n", "append", "json", "--format", "json")
+	r := c.pipe(c.run("cat", "orders", "--format", "json", "--cursor").stdout+"\n", "append", "json", "--format", "json")
+	if r.code != exitDone || strings.Count(r.stderr, "\n") != 1 || !strings.Contains(r.stderr, "an event time in the year 12000") {
+		t.Errorf("%+v", r)
+	}
 	c.okPipe(c.ok("cat", "orders", "--length-prefixed"), "append", "prefixed", "--length-prefixed")
 	were := read("orders")
 	for stream, times := range map[string]bool{"json": true, "prefixed": false} {
@@ -151,7 +153,7 @@ func TestAppendingOutlivesTheProgramBesideIt(t *testing.T) {
 				t.Fatal(err)
 			}
 			r := writer.wait()
-			if r.code != exitDone || !strings.Contains(r.stderr, "the rest follows when that has started again") {
+			if r.code != exitDone {
 				t.Errorf("%+v", r)
 			}
 			if strings.Contains(flags, "--json") {
@@ -200,31 +202,6 @@ func TestAWrongLineIsNamedAsTheFileHasIt(t *testing.T) {
 	}
 }
 
-// When the program that runs an append is lost, nobody knows whether the last records are there. The command that is named appends what is
-// missing, and is refused if they are.
-func TestAnAppendThatWasLostNamesTheCommandToGoOnWith(t *testing.T) {
-	var f *far
-	f = newFar(t, func(ctx context.Context, cmd *aofhttp.Command) int {
-		defer f.server.CloseClientConnections() // before the exit code is sent
-		return Command(f.store, f.dir)(ctx, cmd)
-	})
-	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, []byte("5\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, row := range []struct{ flags, input, far, command string }{
-		{"", "", "0 records are durable in stream orders", "append orders --server URL --expect-next 2"},
-		{"--skip 1", "0\n1\n2\n", "2 records are durable in stream orders (seq 2 to 3)", "append orders --server URL --skip 3 --expect-next 4"},
-		{"--skip=1 --expect-next 4 - " + file, "0\n1\n2\n", "3 records are durable in stream orders (seq 4 to 6)", "append orders - " + file + " --server URL --skip 4 --expect-next 7"},
-	} {
-		r := run(t, f.url, "append:orders", row.input, append([]string{"append", "orders"}, strings.Fields(row.flags)...)...)
-		if r.code != exitUnavailable || !strings.Contains(r.stderr, "Of this input "+row.far) ||
-			!strings.Contains(strings.ReplaceAll(r.stderr, f.url.String(), "URL"), "go on with the same input, which is refused if these records are there after all: `aof "+row.command+"`") {
-			t.Errorf("%q: %+v", row.flags, r)
-		}
-	}
-}
-
 // Of an input that breaks off, the records that arrived are appended, but of a piece of a file that is followed none: it is sent again as a whole.
 func TestAPieceThatBreaksOffAppendsNothing(t *testing.T) {
 	for flag, want := range map[string]aof.Seq{"": 4, "--follow": 2} {
@@ -246,6 +223,8 @@ func TestAPieceThatBreaksOffAppendsNothing(t *testing.T) {
 	}
 }
 
+func near(st *aof.Stream) *nearTarget { return &nearTarget{app: &app{}, stream: st, waits: func() {}} }
+
 // A piece that is too large for one batch is not appended in two: whoever sent it would not know the first one again.
 func TestAPieceIsNeverHalved(t *testing.T) {
 	c := newCLI(t)
@@ -253,31 +232,13 @@ func TestAPieceIsNeverHalved(t *testing.T) {
 		records := make([]aof.Entry, aof.MinHotFileSize)
 		for _, piece := range []bool{true, false} {
 			before := st.Bounds().Next
-			ap := &appender{stream: st, piece: piece}
+			ap := &appender{to: near(st), piece: piece}
 			err := ap.hand(t.Context(), records, make([]int64, len(records)))
 			if appended := st.Bounds().Next - before; piece && (appended > 0 || classify(err).what != overBatch) || !piece && (int(appended) != len(records) || err != nil) {
 				t.Errorf("piece %v: %d records appended, %v", piece, appended, err)
 			}
 		}
 	})
-}
-
-// Where not even the beginning of an append was heard of, the command that is named doubles nothing either.
-func TestAnAppendThatWasNeverHeardOfNamesASafeCommand(t *testing.T) {
-	var f *far
-	f = newFar(t, func(context.Context, *aofhttp.Command) int {
-		f.server.CloseClientConnections()
-		return exitDone
-	})
-	for flags, want := range map[string]string{
-		"":                         "refused if the stream has records, and compared with them: `aof append orders --server URL --expect-next 1`",
-		"--skip 1 --expect-next 2": "refused if these records are there after all: `aof append orders --skip 1 --expect-next 2 --server URL`",
-	} {
-		r := run(t, f.url, "append:orders", "0\n1\n", append([]string{"append", "orders"}, strings.Fields(flags)...)...)
-		if r.code != exitUnavailable || !strings.Contains(strings.ReplaceAll(r.stderr, f.url.String(), "URL"), want) {
-			t.Errorf("%q: %+v", flags, r)
-		}
-	}
 }
 
 // begun is an append whose first record is durable, and more is to come.
@@ -306,11 +267,15 @@ func TestAnAppendThatCannotGoOnSaysHowFarItCame(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := &httptest.Server{Listener: l, Config: &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusForbidden)
 		_, _ = io.WriteString(w, `{"kind":"forbidden","detail":"not for you"}`)
 	})}}
 	other.Start()
 	t.Cleanup(other.Close)
+	if _, err := io.WriteString(writer.stdin, "2\n"); err != nil {
+		t.Fatal(err)
+	}
 	if r := writer.wait(); r.code != exitUnavailable || !strings.Contains(r.stderr, "not for you. Of this input 1 record is durable in stream orders (seq 1)") || !strings.Contains(r.stderr, "go on with the same input: `aof append orders --skip 1`") {
 		t.Errorf("%+v", r)
 	}
@@ -375,29 +340,11 @@ func TestAnAppendDoesTheRestWhereNoProgramComesBack(t *testing.T) {
 	}
 }
 
-// An input that is held until it is durable is read to its end, however late that is.
-func TestAnInputWaitsForNoDisk(t *testing.T) {
-	const size = 80 << 20
-	h := hold(io.LimitReader(zeros{}, size))
-	defer h.close()
-	if n, err := io.Copy(io.Discard, h.again()); n != size || err != nil {
-		t.Errorf("%d bytes, %v", n, err)
-	}
-	h.drop(size - 3)
-	if b, err := io.ReadAll(h.again()); len(b) != 3 || err != nil {
-		t.Errorf("%d bytes once more, %v", len(b), err)
-	}
-}
-
-type zeros struct{}
-
-func (zeros) Read(b []byte) (int, error) { clear(b); return len(b), nil }
-
 // The command that is named counts the records of this input, and not those that others appended in between.
 func TestTheNamedCommandLeavesOutNothingThatOthersAppended(t *testing.T) {
 	c := newCLI(t)
 	c.writing(nil, func(st *aof.Stream) {
-		ap := &appender{stream: st, limit: aof.DefaultMaxRecord, progress: &progress{}, in: "stdin", args: []string{"append", "orders"}}
+		ap := &appender{to: near(st), progress: &progress{}, in: "stdin", args: []string{"append", "orders"}}
 		ap.done.Stream = "orders"
 		for range 2 {
 			if err := ap.hand(t.Context(), []aof.Entry{{Data: []byte("mine")}}, []int64{5}); err != nil {
@@ -451,7 +398,7 @@ func TestAnInputThatIsComparedGoesOnWhereItWasExpected(t *testing.T) {
 		t.Fatal(err)
 	}
 	for expect, want := range map[aof.Seq]aof.Seq{0: 3, 1: 1} {
-		if next := (&appender{stream: stream, expect: expect}).rest().Done.Next; next != want {
+		if next := (&appender{to: near(stream), expect: expect}).rest().Done.Next; next != want {
 			t.Errorf("expecting %d, it goes on with %d, want %d", expect, next, want)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/aof2/aof"
@@ -18,7 +17,7 @@ import (
 // overlap is how much of an input stands in the stream where it was expected to go on.
 type overlap struct {
 	refused *aof.MismatchError
-	reader  *aof.Reader
+	reader  recordReader
 	same    uint64  // records that are there, one after the other from the expected one on
 	damaged aof.Seq // up to here they cannot be read
 	unread  uint64  // so many of them, which count as the same
@@ -30,12 +29,12 @@ type overlap struct {
 const pauseFor = 2 * time.Second
 
 // compare has the rest of the input compared, and not appended. It returns the refusal if there is nothing to compare it with.
-func (ap *appender) compare(refused *aof.MismatchError) error {
+func (ap *appender) compare(ctx context.Context, refused *aof.MismatchError) error {
 	ap.done.Expected = refused.Expected
 	if refused.Next <= refused.Expected {
 		return refused
 	}
-	r, err := ap.stream.Reader(aof.ReaderOptions{From: refused.Expected, To: refused.Next - 1, LocalOnly: true})
+	r, err := ap.to.reader(ctx, aof.ReaderOptions{From: refused.Expected, To: refused.Next - 1, LocalOnly: true})
 	if err != nil {
 		return refused // which has to be said, and not why no more is known
 	}
@@ -127,14 +126,4 @@ func (ap *appender) unexpected(m *aof.MismatchError, durable uint64) error {
 		far += fmt.Sprintf(", of which %s damaged and may be others", isAre(o.unread, "record"))
 	}
 	return &stoppedError{far: far, err: f}
-}
-
-// unheard says how to go on with an append that was lost before it said anything.
-func (r *relay) unheard() string {
-	args, do := r.args, "run the same command again, "+refusedIfThere
-	if len(withoutFlags(args, "--expect-next")) == len(args) {
-		args = slices.Insert(slices.Clone(args), endOfFlags(args), "--expect-next", "1")
-		do = "go on with the same input, which is refused if the stream has records, and compared with them: "
-	}
-	return do + "`aof " + shellWords(args) + "`"
 }

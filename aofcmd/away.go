@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/aof2/aof/aofclient"
 	"github.com/aof2/aof/aofhttp"
 )
 
@@ -190,6 +191,11 @@ func (a *app) chooseServer(cmd *cobra.Command) (err error) {
 	if a.server, err = parseServer(text); err != nil {
 		return err
 	}
+	return a.readSecret()
+}
+
+// readSecret reads the secret of the token.
+func (a *app) readSecret() error {
 	if a.secret = strings.TrimSpace(os.Getenv(tokenVariable)); a.tokenFile == "" {
 		return nil
 	}
@@ -253,35 +259,53 @@ func (a *app) trusting(err error) string {
 	return "if the certificate is your own, name the file of who vouches for it in SSL_CERT_FILE"
 }
 
+// where is what messages call the place of the store.
+func (a *app) where() string {
+	if a.server != nil {
+		return a.server.String()
+	}
+	return a.dir
+}
+
+// who is what messages call the program that has the store open.
+func (a *app) who() string {
+	if a.server != nil {
+		return a.server.String()
+	}
+	return "the program that has " + a.dir + " open"
+}
+
 // explainServer is what a server that could not be asked means for whoever typed the command. Nothing has happened there.
 func (a *app) explainServer(err error) error {
-	f := &failure{code: exitUnavailable, err: err, what: a.server.String() + " cannot be reached: " + plain(err), do: "look whether `aof serve` runs there, and whether the URL is right"}
+	f := &failure{code: exitUnavailable, err: err, what: a.who() + " cannot be reached: " + plain(err), do: "look whether `aof serve` runs there, and whether the URL is right"}
 	var sending *url.Error
 	var refused *aofhttp.Problem
 	var unknown *tls.CertificateVerificationError
 	switch {
 	case errors.Is(err, aofhttp.ErrOneWay):
-		f.what = a.server.String() + ": " + plain(err) + ", probably because a proxy in between waits for the end of each request"
+		f.what = a.who() + ": " + plain(err) + ", probably because a proxy in between waits for the end of each request"
 		f.do = "nothing has happened. Let the proxy pass on both directions at once, as docs/http.md shows for nginx, or reach the server without it"
 	case errors.As(err, &refused) && refused.Kind == "token":
-		f.what = a.server.String() + " lets nobody in without a token"
+		f.what = a.who() + " lets nobody in without a token"
 		if a.secret != "" {
-			f.what = a.server.String() + ": " + refused.Detail
+			f.what = a.who() + ": " + refused.Detail
 		}
 		f.do = "give the secret of a token in " + tokenVariable + " or with --token-file. `aof token create` makes one on the machine of the store"
 	case errors.As(err, &refused) && refused.Kind == "forbidden":
-		f.what, f.do = a.server.String()+": "+refused.Detail, "use a token that has it: `aof token create` makes one on the machine of the store"
+		f.what, f.do = a.who()+": "+refused.Detail, "use a token that has it: `aof token create` makes one on the machine of the store"
 	case errors.As(err, &refused):
-		f.what, f.do = a.server.String()+": "+refused.Detail, "nothing has happened"
+		f.what, f.do = a.who()+": "+refused.Detail, "nothing has happened"
 		if refused.Retry {
 			f.do += ", so run the same command again shortly"
 		}
+	case errors.As(err, new(*aofclient.AnswerError)) && !strings.Contains(err.Error(), "HTTPS server"):
+		f.what, f.do = plain(err), "look at the log of the proxy in front of the server, if there is one, and whether the URL is right"
 	case errors.As(err, &unknown):
-		f.what, f.do = a.server.String()+": "+plain(unknown.Err), a.trusting(unknown.Err)
-	case a.server.Scheme == "http" && strings.HasSuffix(err.Error(), "HTTP/1.0 400 Bad Request"): // as package http answers on behalf of a server with a certificate
-		f.what, f.do = a.server.String()+" cannot be reached: it speaks TLS", "use https:// instead of http://"
+		f.what, f.do = a.who()+": "+plain(unknown.Err), a.trusting(unknown.Err)
+	case a.server != nil && a.server.Scheme == "http" && strings.Contains(err.Error(), "400 Bad Request") && (strings.Contains(err.Error(), "HTTP/1.0") || strings.Contains(err.Error(), "HTTPS server")): // as package http answers on behalf of a server with a certificate
+		f.what, f.do = a.who()+" cannot be reached: it speaks TLS", "use https:// instead of http://"
 	case errors.As(err, &sending): // which repeats the URL
-		f.what = a.server.String() + " cannot be reached: " + plain(sending.Err)
+		f.what = a.who() + " cannot be reached: " + plain(sending.Err)
 	}
 	return f
 }

@@ -211,10 +211,10 @@ func given(names []string, set ...bool) (flags []string) {
 
 // source is a stream to be printed, of the store or of a view.
 type source struct {
-	name     string
-	bounds   aof.Bounds
-	recovery aof.Recovery
-	reader   func(aof.ReaderOptions) (recordReader, error)
+	name   string
+	bounds aof.Bounds
+	hidden bool // damage may hide records behind them
+	reader func(aof.ReaderOptions) (recordReader, error)
 }
 
 // recordReader is an *aof.Reader, or one of a store on another machine.
@@ -266,22 +266,19 @@ func (a *app) catOne(ctx context.Context, name string, o catOptions) error {
 	if err := a.may(aofhttp.Read, name); err != nil {
 		return err
 	}
-	if o.follow && a.server != nil && !o.local {
-		return a.followAway(ctx, name, o)
-	}
-	if o.follow && !o.locks && a.open == nil {
+	if o.follow && !o.locks && a.open == nil && a.server == nil {
 		return a.followBeside(ctx, name, o)
 	}
-	if o.readOnly && a.open == nil {
+	if o.readOnly && a.open == nil && a.server == nil {
 		return a.catSnapshot(ctx, name, o)
 	}
-	err := a.withStore(ctx, false, func(s *aof.Store) error {
+	err := a.reading(ctx, o.local, o.follow, func(s *aof.Store) error {
 		stream, err := s.Stream(ctx, name)
 		if err != nil {
 			return streamError(a.dir, name, s.Recovery(), err)
 		}
-		return a.catFrom(ctx, source{name, stream.Bounds(), s.Recovery(), readerOf(stream.Reader)}, o)
-	})
+		return a.catFrom(ctx, source{name, stream.Bounds(), lostThread(s.Recovery()), readerOf(stream.Reader)}, o)
+	}, func(s *remote) error { return s.cat(ctx, name, o) })
 	if errors.Is(err, aof.ErrLocked) && !o.locks && a.open == nil && a.server == nil { // nothing was printed
 		return a.catSnapshot(ctx, name, o)
 	}
@@ -306,7 +303,7 @@ func (a *app) viewed(v *aof.View, name string) (source, error) {
 		return source{}, streamError(a.dir, name, v.Recovery(), err)
 	}
 	reader := readerOf(func(r aof.ReaderOptions) (*aof.Reader, error) { return v.Reader(name, r) })
-	return source{name, info.Bounds, v.Recovery(), reader}, nil
+	return source{name, info.Bounds, lostThread(v.Recovery()), reader}, nil
 }
 
 // catFrom prints the asked range of a stream.
@@ -356,7 +353,7 @@ func (a *app) catEnded(s source, o *catOptions, p *printer, err error) error {
 // end.
 func (o *catOptions) endKnown(s source) error {
 	asked := o.limit.set || o.to.set && o.to.value <= uint64(s.bounds.Durable)
-	if asked || !lostThread(s.recovery) {
+	if asked || !s.hidden {
 		return nil
 	}
 	return &failure{

@@ -7,12 +7,6 @@ import (
 	"github.com/aof2/aof"
 )
 
-// By these words a shipper knows what a reading has passed over, and that it came to its end.
-const (
-	leftOut   = "left out: "
-	allOthers = "which are all others that were asked for"
-)
-
 // gaps are records that cannot be read, and that a reading passes over if it is asked to.
 type gaps struct {
 	passed  bool    // they are
@@ -44,7 +38,7 @@ func (g *gaps) pass(r recordReader, err error) bool {
 	if g.end != 0 {
 		to = min(to, g.end)
 	}
-	g.note(leftOut+"%s: %s", seqRange(from, to), plain(err))
+	g.note("left out: %s: %s", seqRange(from, to), plain(err))
 	g.records += uint64(to - from + 1)
 	if g.first == nil {
 		g.first = err
@@ -68,6 +62,6 @@ func (g *gaps) verdict(printed uint64) error {
 	why := classify(g.first)
 	return &failure{
 		code: why.code, err: g.first, do: why.do,
-		what: fmt.Sprintf("%s left out, because they cannot be read. %s printed, "+allOthers, plural(g.records, "record"), plural(printed, "record")),
+		what: fmt.Sprintf("%s left out, because they cannot be read. %s printed, which are all others that were asked for", plural(g.records, "record"), plural(printed, "record")),
 	}
 }

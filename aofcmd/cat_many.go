@@ -30,17 +30,34 @@ func (o *catOptions) checkMany() error {
 	return nil
 }
 
-// shelf is the streams of a store or of a view.
+// shelf is the streams of a store or of a view, here or elsewhere.
 type shelf struct {
-	streams  iter.Seq2[string, aof.StreamInfo]
-	recovery aof.Recovery
-	reader   func(context.Context, aof.StoreReaderOptions) (*aof.StoreReader, error)
-	end      func() aof.Position
+	// choose returns which streams are asked for.
+	choose func() (aof.StoreReaderOptions, error)
+	reader func(context.Context, aof.StoreReaderOptions) (storeReader, error)
+	end    func(context.Context) (aof.Position, error)
+	hidden bool // damage may hide records
+	lasts  bool // its readers wait for new records
 }
 
-func shelfOf(s *aof.Store) shelf { return shelf{s.Streams(), s.Recovery(), s.Reader, s.End} }
+// nearStreams is an *aof.Store or an *aof.View.
+type nearStreams interface {
+	Streams() iter.Seq2[string, aof.StreamInfo]
+	Recovery() aof.Recovery
+	End() aof.Position
+}
 
-func shelfIn(v *aof.View) shelf { return shelf{v.Streams(), v.Recovery(), v.StoreReader, v.End} }
+func (c *manyCat) shelfOf(s nearStreams, open func(context.Context, aof.StoreReaderOptions) (*aof.StoreReader, error)) shelf {
+	return shelf{
+		choose: func() (aof.StoreReaderOptions, error) {
+			only, err := c.chosen(s)
+			return aof.StoreReaderOptions{Only: only}, err
+		},
+		reader: func(ctx context.Context, o aof.StoreReaderOptions) (storeReader, error) { return open(ctx, o) },
+		end:    func(context.Context) (aof.Position, error) { return s.End(), nil },
+		hidden: lostThread(s.Recovery()),
+	}
+}
 
 // manyCat prints several streams, in one look or more.
 type manyCat struct {
@@ -57,18 +74,18 @@ func (a *app) catMany(ctx context.Context, names []string, o catOptions) error {
 	c := &manyCat{app: a, names: names, options: o, printer: a.printer(&o)}
 	c.printer.position = o.after.position
 	look := func(ctx context.Context) error {
-		return a.withRecords(ctx, func(v *aof.View) error { return c.look(ctx, shelfIn(v)) })
+		return a.withRecords(ctx, func(v *aof.View) error { return c.look(ctx, c.shelfOf(v, v.StoreReader)) })
 	}
-	if o.follow && a.server != nil && !o.local && !o.keepGoing {
-		return c.ended(c.followAway(ctx))
-	}
-	if o.follow {
+	carried := o.local || o.keepGoing
+	if o.follow && (a.server == nil || carried) {
 		return c.ended(c.follow(ctx))
 	}
-	if o.readOnly && a.open == nil {
+	if o.readOnly && a.open == nil && a.server == nil {
 		return c.ended(look(ctx))
 	}
-	err := a.withStore(ctx, false, func(s *aof.Store) error { return c.look(ctx, shelfOf(s)) })
+	err := a.reading(ctx, carried, o.follow, func(s *aof.Store) error {
+		return c.look(ctx, c.shelfOf(s, s.Reader))
+	}, func(s *remote) error { return c.lookAway(ctx, s) })
 	if errors.Is(err, aof.ErrLocked) && !o.locks && a.open == nil && a.server == nil { // nothing was printed
 		err = look(ctx)
 	}
@@ -91,11 +108,11 @@ func (c *manyCat) follow(ctx context.Context) error {
 		})
 	}
 	if c.open != nil {
-		return again(func() error { return c.look(ctx, shelfOf(c.open)) })
+		return again(func() error { return c.look(ctx, c.shelfOf(c.open, c.open.Reader)) })
 	}
 	return withBucket(ctx, e.given.cold, func(bucket object.Store) error {
 		return again(func() error {
-			return c.view(ctx, bucket, func(v *aof.View) error { return c.look(ctx, shelfIn(v)) })
+			return c.view(ctx, bucket, func(v *aof.View) error { return c.look(ctx, c.shelfOf(v, v.StoreReader)) })
 		})
 	})
 }
@@ -104,21 +121,24 @@ func (c *manyCat) follow(ctx context.Context) error {
 func (c *manyCat) look(ctx context.Context, from shelf) error {
 	c.from = from
 	p, o := c.printer, &c.options
-	only, err := c.chosen()
+	chosen, err := from.choose()
 	if err != nil {
 		return err
 	}
-	ask := aof.StoreReaderOptions{Only: only, After: p.position, ToNewest: true, LocalOnly: o.local}
-	switch {
+	chosen.ToNewest, chosen.LocalOnly = !from.lasts, o.local
+	ask := chosen
+	switch ask.After = p.position; {
 	case c.looked || o.after.set:
 	case o.last.set && o.last.value == 0:
-		ask.After = from.end()
+		if ask.After, err = from.end(ctx); err != nil {
+			return err
+		}
+		p.position = ask.After
 	default:
 		ask.FromTime, ask.Last = o.begins(), o.last.value
 	}
-	newest := func() (recordReader, error) {
-		return from.merged(ctx, aof.StoreReaderOptions{Only: only, Last: 1, ToNewest: true, LocalOnly: o.local})
-	}
+	chosen.Last = 1
+	newest := func() (recordReader, error) { return from.merged(ctx, chosen) }
 	if !o.follow {
 		p.window.last = lastOf(ctx, newest)
 	}
@@ -139,7 +159,7 @@ func (c *manyCat) look(ctx context.Context, from shelf) error {
 }
 
 // chosen returns which streams are asked for, and may be read. Each name has to mean one when the printing begins.
-func (c *manyCat) chosen() (only func(name string) bool, err error) {
+func (c *manyCat) chosen(s nearStreams) (only func(name string) bool, err error) {
 	missing := map[string]bool{}
 	for _, name := range c.names {
 		if !isMany([]string{name}) { // whether there is such a stream is only for those who may read it
@@ -147,11 +167,10 @@ func (c *manyCat) chosen() (only func(name string) bool, err error) {
 				return nil, err
 			}
 		}
-		later := c.options.follow || c.options.after.set // streams may begin, and whoever goes on has found some that have gone since
-		missing[name] = !c.looked && !(later && isMany([]string{name}))
+		missing[name] = c.needs(name)
 	}
 	alone := false // a stream has the very name that could mean several
-	for name := range c.from.streams {
+	for name := range s.Streams() {
 		for _, n := range c.names {
 			if !selects(n, name) {
 				continue
@@ -166,7 +185,7 @@ func (c *manyCat) chosen() (only func(name string) bool, err error) {
 	}
 	for _, name := range c.names {
 		if missing[name] {
-			return nil, streamError(c.dir, name, c.from.recovery, aof.ErrNotFound)
+			return nil, streamError(c.dir, name, s.Recovery(), aof.ErrNotFound)
 		}
 	}
 	c.printer.named = !alone
@@ -176,6 +195,12 @@ func (c *manyCat) chosen() (only func(name string) bool, err error) {
 		}
 		return slices.ContainsFunc(c.names, func(n string) bool { return selects(n, name) }) && c.may(aofhttp.Read, name) == nil
 	}, nil
+}
+
+// needs reports whether a name has to mean a stream. Later, streams may begin, and whoever goes on has found some that have gone since.
+func (c *manyCat) needs(name string) bool {
+	later := c.options.follow || c.options.after.set
+	return !c.looked && !(later && isMany([]string{name}))
 }
 
 // ended says how far the printing came, and what ended it where that was not the end.
@@ -199,7 +224,7 @@ func (c *manyCat) ended(err error) error {
 	if err != nil {
 		return p.explain(err)
 	}
-	if err := p.gaps.verdict(p.records); err != nil || p.ended || o.limit.set || !lostThread(c.from.recovery) {
+	if err := p.gaps.verdict(p.records); err != nil || p.ended || o.limit.set || !c.from.hidden {
 		return err
 	}
 	return &failure{
@@ -229,7 +254,7 @@ func (f *shelf) merged(ctx context.Context, o aof.StoreReaderOptions) (*merged, 
 	if err != nil {
 		return nil, err
 	}
-	return &merged{storeReader: r}, nil
+	return &merged{storeReader: r, lasts: f.lasts}, nil
 }
 
 // TryNext returns the next record if it is in memory.

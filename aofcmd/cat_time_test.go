@@ -182,7 +182,7 @@ func TestCatFollowsUntilARecordIsTooLate(t *testing.T) {
 		a := &app{out: &out}
 		begun, done := make(chan bool), make(chan error, 1)
 		go func() {
-			done <- a.catFrom(t.Context(), source{"orders", st.Bounds(), aof.Recovery{}, readerOf(func(r aof.ReaderOptions) (*aof.Reader, error) {
+			done <- a.catFrom(t.Context(), source{"orders", st.Bounds(), false, readerOf(func(r aof.ReaderOptions) (*aof.Reader, error) {
 				defer close(begun) // what comes from now on has not been there for the search
 				return st.Reader(r)
 			})}, o)

@@ -275,7 +275,14 @@ func TestAnEndThatIsNotKnownIsAFailure(t *testing.T) {
 	c := layered(t)
 	open := c.takeApart(aof.FileOpen)
 	c.flip(open.path, 100)
+	endIsNotKnown(c, open.path)
+	endIsNotKnown(c.serve().away(), open.path)
+}
+
+func endIsNotKnown(c *cli, file string) {
+	t := c.t
 	for _, mode := range [][]string{nil, {"--read-only"}} {
+		c.wantFailure(c.run(append([]string{"cat", "*"}, mode...)...), exitDamage, "there may be more records")
 		r := c.run(append([]string{"cat", "orders", "--from", "20"}, mode...)...)
 		c.wantFailure(r, exitDamage, "stream orders may have records behind seq 20", "aof verify")
 		if r.stdout != "five\n" {
@@ -287,9 +294,9 @@ func TestAnEndThatIsNotKnownIsAFailure(t *testing.T) {
 		c.wantFailure(c.run(append([]string{"cat", "unknown"}, mode...)...), exitDamage, "no stream unknown is known", "damage may hide it")
 	}
 	r := c.pipe("41\n", "append", "orders")
-	c.wantFailure(r, exitUnavailable, "read-only", open.path)
+	c.wantFailure(r, exitUnavailable, "read-only", file)
 	r = c.pipe("41\n", "append", "orders", "--expect-next", "41") // whether 41 is next nobody knows
-	c.wantFailure(r, exitUnavailable, "read-only", open.path)
+	c.wantFailure(r, exitUnavailable, "read-only", file)
 }
 
 // What cannot be read is passed over, the rest is done, and the exit code says that there is damage and not that the disk has failed.

@@ -73,14 +73,18 @@ func streamError(dir, name string, r aof.Recovery, err error) error {
 	case !errors.Is(err, aof.ErrNotFound):
 		return err
 	case lostThread(r):
-		return &failure{
-			code: exitDamage,
-			what: fmt.Sprintf("no stream %s is known in %s, and damage may hide it", quoteName(name), dir),
-			do:   "restore the store from a backup. `aof verify` shows what is damaged, and " + readAlone,
-			err:  aof.ErrCorrupt,
-		}
+		return hiddenStream(dir, name)
 	}
 	return noStream(dir, name)
+}
+
+func hiddenStream(dir, name string) error {
+	return &failure{
+		code: exitDamage,
+		what: fmt.Sprintf("no stream %s is known in %s, and damage may hide it", quoteName(name), dir),
+		do:   "restore the store from a backup. `aof verify` shows what is damaged, and " + readAlone,
+		err:  aof.ErrCorrupt,
+	}
 }
 
 // readAlone is what helps where a store does not know its records.

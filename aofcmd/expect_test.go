@@ -88,7 +88,7 @@ func TestAnExpectationHoldsOverManyBatches(t *testing.T) {
 func TestAnExpectationThatEndsBetweenTwoBatches(t *testing.T) {
 	c := newCLI(t)
 	c.writing(nil, func(st *aof.Stream) {
-		ap := &appender{stream: st, expect: 1, limit: aof.DefaultMaxRecord, progress: &progress{}, in: "stdin", args: []string{"append", "orders", "--expect-next", "1"}}
+		ap := &appender{to: near(st), expect: 1, progress: &progress{}, in: "stdin", args: []string{"append", "orders", "--expect-next", "1"}}
 		ap.done.Stream = "orders"
 		batch := []aof.Entry{{Data: []byte("mine")}, {Data: []byte("mine too")}}
 		if err := ap.hand(t.Context(), batch, []int64{5, 14}); err != nil {

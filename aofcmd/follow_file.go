@@ -4,27 +4,20 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/pflag"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/logfile"
-	"github.com/aof2/aof/internal/wire"
 )
 
-// With --follow, append sends the lines of a file as they are written. Each piece is an append of its own, run as if it had been typed, so it works wherever an append does. It is one
+// With --follow, append sends the lines of a file as they are written. Each piece is an append of its own, so it works wherever the store is open by then. It is one
 // batch, and refused unless it gets the seq that was noted before. So a piece is there whole or not at all, and whoever does not know the end of an append finds out by a look at that seq.
 //
 // A line that was sent is known by its place in the file and by that of its record in the stream. Each note has both. So if the stream lacks the last record, an older note tells up to
@@ -41,6 +34,9 @@ const (
 // shipper appends the lines of a file to a stream, without an end.
 type shipper struct {
 	*app
+	err          io.Writer // stderr: what the app says passes through said
+	said         saying
+	far          *farTarget // the stream in the program that has the store open, as long as that answers
 	stream, path string
 	state        *stateFile
 	noted        noted
@@ -50,8 +46,7 @@ type shipper struct {
 	doubt        int  // lines of an append that may still be on its way: these are sent alone, so that whichever is first is known again
 	dirty        bool // the file says that lines are on their way, and they have arrived
 	refused      int  // appends in a row because somebody else was faster
-	long         int  // lines of so many bytes are sent alone, 0 if none was too long
-	most         int  // bytes of lines that are sent at once, 0 as long as the store took every piece
+	most         int  // lines that are sent at once, 0 as long as the store took every piece
 	trouble      troubles
 	unread       map[string]bool // what was told of records that cannot be read
 	utf16        bool            // it was told that the file is no text of bytes
@@ -84,7 +79,8 @@ func (a *app) followFile(ctx context.Context, stream, path, state string) error 
 	case errors.Is(err, fs.ErrNotExist) && strings.ContainsAny(path, "*?["):
 		return usagef("run a command for each file, with a stream of its own", "--follow wants the name of one file, and %s is a pattern", quoteName(path))
 	}
-	s := &shipper{app: a, stream: stream, path: path, trouble: troubles{note: a.note}}
+	s := a.newShipper(stream, path)
+	defer s.leave()
 	state = cmp.Or(state, stateOf(path))
 	for err := s.begin(state); err != nil; err = s.begin(state) {
 		if classify(err).code != exitIO { // what the disk says may pass, as a full one does
@@ -110,6 +106,54 @@ func (a *app) followFile(ctx context.Context, stream, path, state string) error 
 		return s.keep()
 	}
 	return nil
+}
+
+// newShipper returns a shipper, which takes over the app: it does all the waiting, and tells each note once.
+func (a *app) newShipper(stream, path string) *shipper {
+	s := &shipper{app: a, err: a.err, stream: stream, path: path}
+	s.trouble.note = s.note
+	a.err, a.lockWait, a.writes, a.retains = &s.said, 0, true, true
+	return s
+}
+
+// leave gives the app back.
+func (s *shipper) leave() {
+	s.hangUp()
+	s.app.err = s.err
+}
+
+func (s *shipper) hangUp() {
+	if s.far != nil {
+		s.far.close()
+		s.far = nil
+	}
+}
+
+func (s *shipper) note(format string, args ...any) { (&app{err: s.err}).note(format, args...) }
+
+// with runs use on the stream as it is now, and returns the notes about the store. What it waits for is told meanwhile. A store that nobody serves is
+// open for this call only.
+func (s *shipper) with(ctx context.Context, use func(target) error) (notes string, err error) {
+	s.said.begin(func(text string) {
+		if s.trouble.since.IsZero() {
+			s.trouble.since = time.Now().Add(-quietMoment)
+		}
+		s.trouble.complain(ctx, text)
+	})
+	done := unlessSoon(silentStore, func() { s.said.silent("the store does not answer") })
+	if s.far != nil && s.far.look(ctx) != nil { // another program may have the store by now, with other terms
+		s.hangUp()
+	}
+	if s.far == nil {
+		s.far, err = s.nearOrFar(ctx, s.stream, 0, use)
+	}
+	if s.far != nil {
+		if err = use(s.far); err != nil && !errors.Is(err, aof.ErrMismatch) {
+			s.hangUp()
+		}
+	}
+	done()
+	return s.said.all.String(), err
 }
 
 func (s *shipper) pause(ctx context.Context) {
@@ -184,7 +228,7 @@ func (s *shipper) step(ctx context.Context) (bool, error) {
 	if time.Since(s.looked) >= quietMoment { // many lines may be before those of a file that is about to be removed
 		s.keepFiles(ctx)
 	}
-	lines, err := s.lines.Lines(cmp.Or(s.most, maxBatchBytes), cmp.Or(s.doubt, shipLines))
+	lines, err := s.lines.Lines(maxBatchBytes, cmp.Or(s.doubt, s.most, shipLines))
 	var long *logfile.LongLineError
 	switch {
 	case errors.Is(err, logfile.ErrLost):
@@ -205,7 +249,7 @@ func (s *shipper) step(ctx context.Context) (bool, error) {
 		}
 		return false, nil
 	}
-	return s.send(ctx, s.cut(lines)), nil
+	return s.send(ctx, lines), nil
 }
 
 // keepFiles keeps what is rotated while lines wait.
@@ -220,21 +264,6 @@ func (s *shipper) keepFiles(ctx context.Context) {
 	}
 }
 
-// cut ends lines before one that may be too long, or behind it if it is the first.
-func (s *shipper) cut(lines []byte) []byte {
-	end := 0
-	for line := range bytes.Lines(lines) {
-		alone := s.long > 0 && len(line) >= s.long
-		if alone && end > 0 {
-			break
-		}
-		if end += len(line); alone {
-			break
-		}
-	}
-	return lines[:end]
-}
-
 // send appends lines, and reports whether to go on at once.
 func (s *shipper) send(ctx context.Context, lines []byte) bool {
 	if isUTF16(lines) && !s.utf16 {
@@ -242,13 +271,14 @@ func (s *shipper) send(ctx context.Context, lines []byte) bool {
 		s.note("%s begins as UTF-16 text does, so its records are cut in the middle of characters. Have the program write UTF-8, or append what `iconv -f UTF-16 -t UTF-8` makes of each file that is complete", s.path)
 	}
 	sends := &sending{After: s.lines.After(len(lines)), Free: s.refused >= mostRefused}
-	var records []byte
-	longest := 0
+	var batch aof.Batch
 	for line := range bytes.Lines(lines) {
-		longest = max(longest, len(line))
 		line = bytes.TrimSuffix(line, []byte("\n"))
 		sends.Lines.add(line)
-		records = appendJSON(records, line, eventTime(line))
+		batch.Records = append(batch.Records, aof.Entry{Data: line, EventTime: eventTime(line)})
+	}
+	if !sends.Free {
+		batch.ExpectNext = s.noted.Next
 	}
 	s.noted.Sends = sends
 	if err := s.keep(); err != nil { // or they could be sent twice
@@ -256,38 +286,80 @@ func (s *shipper) send(ctx context.Context, lines []byte) bool {
 		s.trouble.complainOf(ctx, err)
 		return false
 	}
-	more := []string{"--format", "json"}
-	if !sends.Free {
-		more = append(more, "--expect-next", strconv.FormatUint(uint64(s.noted.Next), 10))
-	}
-	report, code, text := s.append(ctx, s.noted.At, records, more...)
-	switch {
-	case code == exitDone && report.Lacks:
+	var now standing
+	notes, err := s.with(ctx, func(to target) (err error) {
+		now, err = s.append(ctx, to, &batch)
+		return err
+	})
+	var other *aof.MismatchError
+	switch faster := errors.As(err, &other); {
+	case err == nil && now.was == lacking:
 		s.settled, s.noted.Sends = false, nil
-	case code == exitDone:
-		s.trouble.works(s.err, text)
-		s.arrived(report)
-		if longest >= s.long { // larger ones are allowed by now
-			s.long = 0
-		}
-	case report.Expected != 0 && s.doubt == 0:
-		s.noted.Next, s.noted.Sends = report.Next, nil
+	case err == nil:
+		s.trouble.works(s.err, notes)
+		s.arrived(now)
+	case faster && s.doubt == 0:
+		s.noted.Next, s.noted.Sends = other.Next, nil
 		s.refused++
-	case strings.Contains(text, overBatch):
-		s.most, s.noted.Sends = len(lines)/2, nil
-	case strings.Contains(text, overLimit) && sends.Lines.Records > 1:
-		s.long, s.noted.Sends = longest, nil
-	case strings.Contains(text, overLimit):
+	case isTooLarge(err) && sends.Lines.Records > 1:
+		s.most, s.doubt, s.noted.Sends = sends.Lines.Records/2, 0, nil
+	case errors.Is(err, errLongLine):
 		s.leftOut(int64(len(lines) - 1))
-		s.arrived(piece{Appended: wire.Appended{Next: s.noted.Next}, At: s.noted.At})
+		s.arrived(standing{next: s.noted.Next, at: s.noted.At})
+		s.most = 0
 	default:
 		s.settled, s.doubt = false, sends.Lines.Records
-		if report.Expected == 0 {
-			s.trouble.complain(ctx, text)
+		if !faster {
+			s.trouble.complainOf(ctx, err)
 			return false
 		}
 	}
 	return true
+}
+
+// standing is where the stream is.
+type standing struct {
+	next aof.Seq
+	at   aof.Position // see noted
+	was  presence     // of the record by which the stream was known before
+}
+
+// errLongLine is matched by the refusal of a line that no record of the store can hold. A line that is too much only for a proxy waits.
+var errLongLine = errors.New("the line is too long for a record")
+
+// append appends a batch, unless the stream lacks the record by which it is known.
+func (s *shipper) append(ctx context.Context, to target, b *aof.Batch) (now standing, err error) {
+	if now.was, err = presenceOf(ctx, to, s.noted.At.Record); err != nil || now.was == lacking {
+		return now, err
+	}
+	first, err := to.append(ctx, b)
+	if errors.Is(err, aof.ErrTooLarge) && int64(len(b.Records[0].Data)) > to.maxRecord() {
+		return now, errors.Join(err, errLongLine)
+	}
+	if err != nil {
+		return now, err
+	}
+	now.next = first + aof.Seq(len(b.Records))
+	now.at, err = markOf(ctx, to, now.next-1, s.noted.At.Record)
+	return now, err
+}
+
+// stand finds out where the stream is, and makes it if there is none.
+func (s *shipper) stand(ctx context.Context, to target) (now standing, err error) {
+	known := s.noted.At.Record
+	if now.was, err = presenceOf(ctx, to, known); err == nil {
+		err = to.create(ctx)
+	}
+	if err != nil {
+		return now, err
+	}
+	if now.was == lacking {
+		known = aof.Cursor{}
+	}
+	b := to.bounds()
+	now.next = b.Next
+	now.at, err = markOf(ctx, to, b.Durable, known)
+	return now, err
 }
 
 // eventTime is the time that a line begins with, zero if it has none.
@@ -298,54 +370,43 @@ func eventTime(line []byte) time.Time {
 	return time.Time{}
 }
 
-// appendJSON appends a line as --format json takes it.
-func appendJSON(to, line []byte, event time.Time) []byte {
-	to = append(to, '{')
-	if !event.IsZero() {
-		to = append(event.UTC().AppendFormat(append(to, `"event_time":"`...), time.RFC3339Nano), `",`...)
-	}
-	if utf8.Valid(line) {
-		to = wire.AppendText(append(to, `"data":`...), string(line))
-	} else {
-		to = append(base64.StdEncoding.AppendEncode(append(to, `"data_base64":"`...), line), '"')
-	}
-	return append(to, "}\n"...)
-}
-
 func (s *shipper) leftOut(size int64) {
 	s.note("left out a line of %s in %s, because the store takes no record of that size: `aof config` shows max_record", sizeText(size), s.path)
 }
 
 // arrived notes that the lines on their way are done with, and where the stream is behind them.
-func (s *shipper) arrived(now piece) {
+func (s *shipper) arrived(now standing) {
 	s.lines.TakeTo(s.noted.Sends.After)
-	s.noted.Next, s.noted.At, s.noted.Sends = now.Next, now.At, nil
+	s.noted.Next, s.noted.At, s.noted.Sends = now.next, now.at, nil
 	s.doubt, s.refused = 0, 0
 }
 
 // settle finds out how far the stream is, and whether the lines are there that were on their way.
 func (s *shipper) settle(ctx context.Context) error {
-	now, code, text := s.append(ctx, s.noted.At, nil)
+	var now standing
+	notes, err := s.with(ctx, func(to target) (err error) {
+		now, err = s.stand(ctx, to)
+		return err
+	})
 	switch {
-	case code == exitUsage && !s.worked:
-		fmt.Fprint(s.err, text)
-		return &ranElsewhere{code}
-	case code != exitDone:
-		s.trouble.complain(ctx, text)
+	case err != nil && !s.worked && classify(err).code == exitUsage:
+		return err
+	case err != nil:
+		s.trouble.complainOf(ctx, err)
 		return nil
 	}
 	s.worked = true
 	switch {
 	case s.noted.Lost:
-		if !s.find(ctx, now.Next) {
+		if !s.find(ctx, now.next) {
 			return nil
 		}
-	case now.Lacks:
+	case now.was == lacking:
 		if !s.again(ctx, now) {
 			return nil
 		}
-	case s.noted.Sends != nil && now.Next > s.noted.Next:
-		there, known := s.isThere(ctx, now.Next)
+	case s.noted.Sends != nil && now.next > s.noted.Next:
+		there, known := s.isThere(ctx, now.next)
 		if !known {
 			return nil
 		}
@@ -355,41 +416,8 @@ func (s *shipper) settle(ctx context.Context) error {
 		s.doubt = 0 // the seq is taken that they were to get
 	}
 	if s.noted.Sends == nil { // or the lines may be refused again
-		s.trouble.works(s.err, text)
+		s.trouble.works(s.err, notes)
 	}
-	s.noted.Next, s.noted.At, s.noted.Sends, s.settled, s.dirty = now.Next, now.At, nil, true, true
+	s.noted.Next, s.noted.At, s.noted.Sends, s.settled, s.dirty = now.next, now.at, nil, true, true
 	return nil
-}
-
-// append runs the command line once, for some records behind those that are known.
-func (s *shipper) append(ctx context.Context, behind aof.Position, records []byte, more ...string) (report piece, code int, text string) {
-	if behind.Record.Stream != 0 {
-		more = append(more, "--"+behindFlag, behind.Record.String())
-	}
-	args := withoutFlags(s.args, "--state", "--lock-wait")
-	var out bytes.Buffer
-	text, code = s.run(ctx, bytes.NewReader(records), &out, slices.Insert(args, endOfFlags(args), append(more, "--json", "--lock-wait", "0")...))
-	if out.Len() > 0 {
-		if err := json.Unmarshal(out.Bytes(), &report); err != nil {
-			return report, exitIO, plain(err)
-		}
-	}
-	return report, code, text
-}
-
-// run runs a verb, and returns what that says on stderr. What it waits for is told meanwhile.
-func (s *shipper) run(ctx context.Context, in io.Reader, out io.Writer, args []string) (text string, code int) {
-	said := &saying{began: time.Now(), late: func(text string) {
-		if strings.Contains(text, leftOut) { // nothing waits for that
-			return
-		}
-		if s.trouble.since.IsZero() {
-			s.trouble.since = time.Now().Add(-quietMoment)
-		}
-		s.trouble.complain(ctx, text)
-	}}
-	done := unlessSoon(silentStore, func() { said.silent("the store does not answer") })
-	code = (&app{in: in, out: out, err: said, part: in}).execute(ctx, args)
-	done()
-	return said.all.String(), code
 }

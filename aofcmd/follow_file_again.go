@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"strconv"
 	"time"
 
 	"github.com/aof2/aof"
@@ -20,9 +19,9 @@ func older(now, was aof.Position) bool {
 }
 
 // again goes back to where the stream has the lines, which lacks some that were sent. Those of a stream that was deleted are not sent again.
-func (s *shipper) again(ctx context.Context, now piece) (known bool) {
+func (s *shipper) again(ctx context.Context, now standing) (known bool) {
 	was := s.noted.At
-	if now.At.Record.Stream != was.Record.Stream && !older(now.At, was) {
+	if (now.at.Record.Stream != was.Record.Stream || now.at.Record.Stream == 0) && !older(now.at, was) {
 		s.note("stream %s was deleted since lines were sent to it. These are not sent again", quoteName(s.stream))
 		s.state.begin(nil)
 		return true
@@ -44,9 +43,9 @@ func (s *shipper) again(ctx context.Context, now piece) (known bool) {
 	}
 	p := &passer{path: s.path, lines: lines, next: 1}
 	if has > 0 {
-		p.next = min(last.At.Record.Seq+1, now.Next)
+		p.next = min(last.At.Record.Seq+1, now.next)
 	}
-	if !s.passed(ctx, p, now.Next) {
+	if !s.passed(ctx, p, now.next) {
 		p.lines.Close()
 		return false
 	}
@@ -59,20 +58,22 @@ func (s *shipper) again(ctx context.Context, now piece) (known bool) {
 
 // newest returns how many notes are of records that the stream has for certain, the oldest first.
 func (s *shipper) newest(ctx context.Context, notes []noted) (has int, known bool) {
-	for end := len(notes); has < end; {
-		middle := (has + end) / 2
-		report, code, text := s.append(ctx, notes[middle].At, nil)
-		if code != exitDone {
-			s.trouble.complain(ctx, text)
-			return 0, false
+	_, err := s.with(ctx, func(to target) error {
+		for end := len(notes); has < end; {
+			middle := (has + end) / 2
+			switch was, err := presenceOf(ctx, to, notes[middle].At.Record); {
+			case err != nil:
+				return err
+			case was == present:
+				has = middle + 1
+			default:
+				end = middle
+			}
 		}
-		if report.Lacks || report.Unread {
-			end = middle
-		} else {
-			has = middle + 1
-		}
-	}
-	return has, true
+		return nil
+	})
+	s.trouble.complainOf(ctx, err)
+	return has, err == nil
 }
 
 // passed passes over lines that are among the records of the stream, up to the next one.
@@ -80,7 +81,7 @@ func (s *shipper) passed(ctx context.Context, p *passer, next aof.Seq) (known bo
 	p.lines.Hurry(true)
 	defer func() { p.lines.Hurry(false) }()
 	if next > p.next {
-		if _, known := s.cat(ctx, p.add, "--last", strconv.FormatUint(uint64(next-p.next), 10)); !known {
+		if _, known := s.records(ctx, p.next, next-1, p.add); !known {
 			return false
 		}
 	}
@@ -188,7 +189,7 @@ func (s *shipper) find(ctx context.Context, next aof.Seq) (known bool) {
 	var last []seqRecord
 	if next > 1 {
 		add := func(seq aof.Seq, record []byte) { last = append(last, seqRecord{seq, bytes.Clone(record)}) }
-		if _, known := s.cat(ctx, add, "--last", strconv.Itoa(fewKnown)); !known {
+		if _, known := s.records(ctx, next-min(next-1, fewKnown), next-1, add); !known {
 			return false
 		}
 	}

@@ -135,10 +135,14 @@ func TestAFollowedFileGoesOnBehindWhatIsThere(t *testing.T) {
 }
 
 // ofLog is a shipper that a test takes from step to step.
-func (c *cli) ofLog(log string) *shipper {
+func (c *cli) ofLog(log string, flags ...string) *shipper {
 	c.t.Helper()
-	a := &app{err: &bytes.Buffer{}, dir: c.dir, args: []string{"append", "web", log, "--follow", "--dir", c.dir}}
-	s := &shipper{app: a, stream: "web", path: log, trouble: troubles{note: a.note}}
+	a := &app{err: &bytes.Buffer{}, dir: c.dir}
+	cmd := a.appendCommand()
+	c.must(cmd.ParseFlags(flags))
+	cmd.PreRun(cmd, nil)
+	s := a.newShipper("web", log)
+	c.t.Cleanup(s.hangUp)
 	if err := s.begin(stateOf(log)); err != nil {
 		c.t.Fatal(err)
 	}
@@ -255,9 +259,8 @@ func TestALateAppendDoublesNothing(t *testing.T) {
 func TestAFollowedFileWithSmallBatches(t *testing.T) {
 	c := newCLI(t)
 	text := lines(5000)
-	s := c.ofLog(c.file("web.log", text))
+	s := c.ofLog(c.file("web.log", text), "--hot-file-size", "64KiB")
 	defer s.die()
-	s.args = append(s.args, "--hot-file-size", "64KiB")
 	for sent := true; sent; {
 		var err error
 		if sent, err = s.step(t.Context()); err != nil {
@@ -272,9 +275,8 @@ func TestAFollowedFileWithSmallBatches(t *testing.T) {
 // A full store still says how far it is. That is no sign that it takes lines again.
 func TestAFullStoreIsToldWhileAFileIsFollowed(t *testing.T) {
 	c := newCLI(t)
-	s := c.ofLog(c.file("web.log", strings.Repeat(strings.Repeat("x", 1023)+"\n", 10<<10)))
+	s := c.ofLog(c.file("web.log", strings.Repeat(strings.Repeat("x", 1023)+"\n", 10<<10)), "--hot-only", "--hot-file-size", "1MiB", "--hot-budget", "6MiB")
 	defer s.die()
-	s.args = append(s.args, "--hot-only", "--hot-file-size", "1MiB", "--hot-budget", "6MiB")
 	for range 10 { // it may get some room back
 		for sent := true; sent; {
 			var err error

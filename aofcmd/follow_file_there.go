@@ -1,11 +1,10 @@
 package aofcmd
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
-	"strconv"
-	"strings"
+	"errors"
+	"io"
 
 	"github.com/aof2/aof"
 )
@@ -20,11 +19,11 @@ func (s *shipper) isThere(ctx context.Context, next aof.Seq) (there, known bool)
 		to = min(to, s.noted.Next+aof.Seq(sends.Lines.Records)-1)
 	}
 	f := sends.Lines.finder()
-	code, known := s.cat(ctx, func(_ aof.Seq, record []byte) { f.add(record) }, "--from", seqText(s.noted.Next), "--to", seqText(to))
+	lacks, known := s.records(ctx, s.noted.Next, to, func(_ aof.Seq, record []byte) { f.add(record) })
 	switch {
-	case code == exitNotFound: // they were trimmed, and with them what was there before
-		return true, true
-	case code == exitDamage && known: // so their sum cannot be compared
+	case errors.Is(lacks, aof.ErrTrimmed): // and with them what was there before
+		return true, known
+	case lacks != nil && known: // so their sum cannot be compared
 		p := &passer{path: s.path, lines: s.lines, next: s.noted.Next}
 		known = s.passed(ctx, p, next)
 		s.lines = p.lines
@@ -33,76 +32,54 @@ func (s *shipper) isThere(ctx context.Context, next aof.Seq) (there, known bool)
 	return f.found > 0, known
 }
 
-func seqText(seq aof.Seq) string { return strconv.FormatUint(uint64(seq), 10) }
-
-// cat calls add with records of the stream. If some cannot be read, all others are known, and the code is exitDamage.
-func (s *shipper) cat(ctx context.Context, add func(seq aof.Seq, record []byte), which ...string) (code int, known bool) {
-	args := append([]string{"cat", "--format", "json", "--keep-going"}, which...)
-	if s.server == nil {
-		args = append(args, "--dir", s.dir)
-	} else {
-		args = append(args, "--server", s.server.String())
-	}
-	if s.tokenFile != "" {
-		args = append(args, "--token-file", s.tokenFile)
-	}
-	text, code := s.run(ctx, eof{}, &storedRecords{add: add}, append(args, "--", s.stream))
-	switch {
-	case code == exitDone:
-		return code, true
-	case code == exitDamage && strings.Contains(text, allOthers):
-		s.passedOver(text)
-		return code, true
-	case code != exitNotFound:
-		s.trouble.complain(ctx, text)
-	}
-	return code, false
+// records calls add with the records of a range that can be read. If the beginning of the range is trimmed or a record is damaged, lacks says so.
+func (s *shipper) records(ctx context.Context, from, last aof.Seq, add func(seq aof.Seq, record []byte)) (lacks error, known bool) {
+	_, err := s.with(ctx, func(to target) error {
+		r, err := to.reader(ctx, aof.ReaderOptions{From: from, To: last})
+		var trimmed *aof.TrimmedError
+		if errors.As(err, &trimmed) {
+			if lacks = err; trimmed.First > last {
+				return nil
+			}
+			r, err = to.reader(ctx, aof.ReaderOptions{From: trimmed.First, To: last})
+		}
+		if err != nil {
+			return err
+		}
+		defer func() { _ = r.Close() }() // it was only read from
+		for {
+			var damage *aof.CorruptError
+			switch record, err := r.Next(ctx); {
+			case err == nil:
+				add(record.Seq, record.Data)
+			case errors.Is(err, io.EOF):
+				return nil
+			case errors.As(err, &damage) && damage.Last > 0: // the reader has gone on by itself
+				lacks = cmp.Or(lacks, err)
+				s.passedOver(seqRange(damage.First, damage.Last) + ": " + plain(err))
+			default:
+				return err
+			}
+		}
+	})
+	s.trouble.complainOf(ctx, err)
+	return lacks, err == nil
 }
 
-// passedOver says once which records cannot be read, as cat has said it.
-func (s *shipper) passedOver(text string) {
-	for line := range strings.Lines(text) {
-		_, why, is := strings.Cut(strings.TrimSpace(line), leftOut)
-		if !is || s.unread[why] {
-			continue
-		}
-		if s.unread == nil {
-			s.unread = map[string]bool{}
-		}
-		s.unread[why] = true
-		s.note("passed over records of stream %s that cannot be read: %s", quoteName(s.stream), why)
+// passedOver says once which records cannot be read.
+func (s *shipper) passedOver(why string) {
+	if s.unread[why] {
+		return
 	}
+	if s.unread == nil {
+		s.unread = map[string]bool{}
+	}
+	s.unread[why] = true
+	s.note("passed over records of stream %s that cannot be read: %s", quoteName(s.stream), why)
 }
 
 // seqRecord is a record of the stream.
 type seqRecord struct {
 	seq  aof.Seq
 	data []byte
-}
-
-// storedRecords calls add with each record that cat --format json prints.
-type storedRecords struct {
-	add  func(seq aof.Seq, record []byte)
-	rest []byte
-}
-
-// Write implements io.Writer.
-func (s *storedRecords) Write(b []byte) (int, error) {
-	s.rest = append(s.rest, b...)
-	for {
-		line, rest, whole := bytes.Cut(s.rest, []byte("\n"))
-		if !whole {
-			return len(b), nil
-		}
-		var r struct {
-			Seq    aof.Seq `json:"seq"`
-			Data   string  `json:"data"`
-			Base64 []byte  `json:"data_base64"`
-		}
-		if err := json.Unmarshal(line, &r); err != nil {
-			return 0, err
-		}
-		s.add(r.Seq, append(r.Base64, r.Data...))
-		s.rest = rest
-	}
 }

@@ -45,7 +45,7 @@ func (t *troubles) works(to io.Writer, notes string) {
 
 func (t *troubles) complainOf(ctx context.Context, err error) {
 	if err != nil {
-		t.complain(ctx, plain(err))
+		t.complain(ctx, classify(err).what)
 	}
 }
 
@@ -95,13 +95,19 @@ func sameCause(a, b string) bool {
 	return words(a) == words(b)
 }
 
-// saying is what a verb says on stderr. What comes late says what it waits for.
+// saying is what is said of the store during one call. What comes late says what the call waits for.
 type saying struct {
 	began time.Time
 	late  func(text string)
 
 	mu  sync.Mutex
 	all bytes.Buffer
+}
+
+// begin forgets what was said before.
+func (s *saying) begin(late func(text string)) {
+	s.began, s.late = time.Now(), late
+	s.all.Reset()
 }
 
 // Write implements io.Writer.
@@ -114,7 +120,7 @@ func (s *saying) Write(b []byte) (int, error) {
 	return s.all.Write(b)
 }
 
-// silent tells a text if the verb has said nothing.
+// silent tells a text if nothing has been said.
 func (s *saying) silent(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
-	"github.com/aof2/aof/aofclient"
 )
 
 // defaultLockWait is how long a verb that changes a store waits for it. Two jobs of the same minute follow each other by then, and a server that is
@@ -34,14 +33,13 @@ func (w *waitFlag) Set(text string) error {
 // noteWaiting says what keeps the verb from beginning, and for how long it waits for that.
 func (a *app) noteWaiting(what string) { a.note("%s. Waiting up to %s for it", what, a.lockWait) }
 
-// patiently tries again for a while as long as another program has the store: that may be ending, or about to run verbs. A verb that was begun, and
-// has a rest to do, goes on trying.
-func (a *app) patiently(ctx context.Context, open func() error) error {
-	said := a.rest != ""
+// patiently tries again for a while as long as another program has the store, or is not reached: that may be ending, or about to answer.
+func (a *app) patiently(ctx context.Context, try func() error) error {
+	said := false
 	for began := time.Now(); ; {
-		err := open()
+		err := try()
 		waited := time.Since(began)
-		if !errors.Is(err, aof.ErrLocked) || waited >= a.lockWait && a.rest == "" {
+		if !errors.Is(err, aof.ErrLocked) && !errors.Is(err, errAway) || waited >= a.lockWait {
 			return err
 		}
 		if !said && (waited >= quietWait || a.log != nil) { // the log of a server has it at once
@@ -54,29 +52,4 @@ func (a *app) patiently(ctx context.Context, open func() error) error {
 			return context.Cause(ctx)
 		}
 	}
-}
-
-// awaitServer waits for a server that could not be asked, for the reason why. It returns nil once that answers, whatever it says.
-func (a *app) awaitServer(ctx context.Context, why error) error {
-	if a.lockWait == 0 {
-		return why
-	}
-	defer unlessSoon(quietWait, func() { a.noteWaiting(a.explainServer(why).Error()) })()
-	client, err := aofclient.New(a.server.String(), &aofclient.Options{Token: a.secret})
-	if err != nil {
-		return err
-	}
-	defer func() { _ = client.Close() }()                  // which never fails
-	within, cancel := context.WithTimeout(ctx, a.lockWait) // and not FirstWait, which ends when a server says that it is starting
-	defer cancel()
-	for _, err = range client.Streams(within, "") {
-		break
-	}
-	switch {
-	case ctx.Err() != nil:
-		return context.Cause(ctx)
-	case err == nil || errors.As(err, new(*aofclient.AnswerError)):
-		return nil
-	}
-	return why
 }

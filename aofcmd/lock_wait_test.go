@@ -149,7 +149,7 @@ func TestAnAppendWaitsForAServerThatComesAndGoes(t *testing.T) {
 	f := newFar(t, nil)
 	var asked atomic.Int32
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/command" && asked.Add(1) < 4 {
+		if r.Method == http.MethodPost && asked.Add(1) < 4 {
 			if c, _, err := http.NewResponseController(w).Hijack(); err == nil {
 				_ = c.Close()
 			}

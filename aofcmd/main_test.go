@@ -3,6 +3,7 @@ package aofcmd
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -81,6 +82,7 @@ type cli struct {
 	dir string
 
 	server, token string // where the store is, if that is not the directory
+	program       string // of another version, if it is not the one under test
 }
 
 // newCLI is a program with a store directory that does not exist yet.
@@ -93,7 +95,7 @@ func newCLI(t *testing.T) *cli {
 }
 
 func (c *cli) command(args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(c.t.Context(), program, args...)
+	cmd := exec.CommandContext(c.t.Context(), cmp.Or(c.program, program), args...)
 	for _, pair := range os.Environ() { // ours, such as AOF_SIM, are no business of the program's
 		if !strings.HasPrefix(pair, "AOF_") {
 			cmd.Env = append(cmd.Env, pair)
@@ -133,7 +135,7 @@ func (c *cli) apart(stdin string, args ...string) result {
 // pipe is apart in this process, which takes a tenth of the time.
 func (c *cli) pipe(stdin string, args ...string) result {
 	c.t.Helper()
-	if len(args) > 0 && (args[0] == "demo" || args[0] == "config") { // one kills a process of its own program, the other reads the whole environment
+	if c.program != "" || len(args) > 0 && (args[0] == "demo" || args[0] == "config") { // one kills a process of its own program, the other reads the whole environment
 		return c.apart(stdin, args...)
 	}
 	where := map[string]string{"AOF_DIR": c.dir, serverVariable: "", tokenVariable: ""}

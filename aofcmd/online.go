@@ -2,6 +2,7 @@ package aofcmd
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"io/fs"
@@ -14,8 +15,8 @@ import (
 	"github.com/aof2/aof/aofhttp"
 )
 
-// A verb that needs the store for itself runs beside a program that has it open: the program runs it. So there is one of each verb, which
-// does and prints the same in both cases. Files and stdin are read here, and sent there.
+// A verb that needs the store for itself runs where the store is open: beside this program, or where --server says. So there is one of each verb, which
+// does and prints the same in both cases. The verbs append and cat go another way: see remote.go.
 
 // ranElsewhere is the exit code of a verb that another program ran, and that has said everything there is to say.
 type ranElsewhere struct{ code int }
@@ -24,15 +25,40 @@ func (*ranElsewhere) Error() string { return "the verb ran in the program that h
 
 // elsewhere runs the verb in the program that has the store open. If that runs no commands, or is ending, it returns locked, and nothing has happened.
 func (a *app) elsewhere(ctx context.Context, locked error) error {
-	r := a.newRelay(ctx, a.dir)
-	code, restarted, err := r.carry(func(cmd *aofhttp.Command) (int, error) { return aofhttp.RunLocal(ctx, cmd) })
+	r := a.newRelay(ctx)
+	code, err := aofhttp.RunLocal(ctx, r.command())
 	var refused *aofhttp.Problem
 	switch {
-	case restarted || ctx.Err() != nil || errors.Is(err, fs.ErrPermission):
+	case ctx.Err() != nil || errors.Is(err, fs.ErrPermission):
 	case comesBack(err), errors.As(err, &refused) && refused.Kind == "no-route":
 		return locked
 	}
-	return r.wentOn(restarted, r.end(code, err))
+	return r.end(code, err)
+}
+
+// atServer runs the verb where --server says.
+func (a *app) atServer(ctx context.Context) error {
+	r := a.newRelay(ctx)
+	return a.patiently(ctx, func() error {
+		switch code, err := aofhttp.RunAt(ctx, a.server, a.secret, r.command()); {
+		case err == nil || ctx.Err() != nil || errors.As(err, new(*aofhttp.LostError)) || errors.As(err, new(*outputFailure)):
+			return r.end(code, err)
+		case comesBack(err):
+			return awayError{a.explainServer(err)}
+		default:
+			return a.explainServer(err)
+		}
+	})
+}
+
+// comesBack reports whether a server that could not be asked may only be on its way back. Nothing has happened then.
+func comesBack(err error) bool {
+	var refused *aofhttp.Problem
+	if errors.As(err, &refused) {
+		return refused.Retry
+	}
+	return err != nil && !errors.As(err, new(*aofhttp.LostError)) && !errors.As(err, new(*outputFailure)) && !errors.Is(err, aofhttp.ErrOneWay) &&
+		!errors.As(err, new(*tls.CertificateVerificationError))
 }
 
 // askProgram runs a verb that only looks in the program that has the store open, which alone knows what it was opened with. asked is false if no
@@ -46,33 +72,22 @@ func (a *app) askProgram(ctx context.Context) (asked bool, err error) {
 	return asked, err
 }
 
-// relay is the end of a command that runs elsewhere: what it reads comes from here, and what it prints is printed here.
+// relay is the end of a command that runs elsewhere: what it prints is printed here.
 type relay struct {
 	*app
 	ctx      context.Context //nolint:containedctx // of the run of the verb
-	dir      string
 	progress *progress
 	news     string // how far the verb had come when something was heard of it
-	far      string // of an append, how much of its input is durable: see appendRest
 }
 
-func (a *app) newRelay(ctx context.Context, dir string) *relay {
-	return &relay{app: a, ctx: ctx, dir: dir, progress: a.newProgress(), far: a.rest}
+func (a *app) newRelay(ctx context.Context) *relay {
+	return &relay{app: a, ctx: ctx, progress: a.newProgress()}
 }
 
 func (r *relay) command() *aofhttp.Command {
-	left := r.inputs
-	next := func() (io.Reader, error) {
-		if len(left) == 0 {
-			return nil, io.EOF
-		}
-		in := left[0].r
-		left = left[1:]
-		return in, nil
-	}
 	args := withoutFlags(r.args, "--lock-wait") // the waiting is done here
 	return &aofhttp.Command{
-		Args: slices.Insert(args, endOfFlags(args), r.dates...), Dir: r.dir, Zone: zoneName(), Input: next, Out: writerFunc(r.print), Err: writerFunc(r.tell),
+		Args: slices.Insert(args, endOfFlags(args), r.dates...), Dir: r.where(), Zone: zoneName(), Out: writerFunc(r.print), Err: writerFunc(r.tell),
 		News: func(text string) { r.news = text; r.progress.show("%s", text) },
 	}
 }
@@ -125,10 +140,6 @@ func (r *relay) end(code int, err error) error {
 func (r *relay) lost(err *aofhttp.LostError) error {
 	f := &failure{code: exitUnavailable, err: err, what: err.Error(), do: "what was printed is right, and may not be all: run the same command again"}
 	switch {
-	case r.far != "":
-		return r.stopped(err, false)
-	case r.inputs != nil:
-		f.do = r.unheard()
 	case r.archive:
 		f.do = "there is no backup: run the same command again"
 	case r.writes:
@@ -225,33 +236,24 @@ func (a *app) withOpen(use func(*aof.Store) error) error {
 	if a.newBucket {
 		return usagef("give the program the new bucket and restart it. Then `aof upload --adopt` has it take that, also if it is empty", "a running program keeps its bucket")
 	}
-	for i := range a.flags {
-		if f := &a.flags[i]; f.set && !(a.limits && f.setting.isLimit()) {
-			a.note("--%s has no effect: the program that has the store open has settings of its own", f.setting.flag())
-		}
-	}
+	a.noteUnused()
 	if a.told != nil {
 		defer a.open.OnEvent(a.told)()
 	}
 	return use(a.open)
 }
 
+// noteUnused tells once of the settings on the command line, which have no effect on a store that is open.
+func (a *app) noteUnused() {
+	for i := range a.flags {
+		if f := &a.flags[i]; f.set && !a.unused && !(a.limits && f.setting.isLimit()) {
+			a.note("--%s has no effect: the program that has the store open has settings of its own", f.setting.flag())
+		}
+	}
+	a.unused = true
+}
+
 // eof is the stdin of whoever has none.
 type eof struct{}
 
 func (eof) Read([]byte) (int, error) { return 0, io.EOF }
-
-// sent is an input that was opened elsewhere.
-type sent struct {
-	next func() (io.Reader, error)
-	r    io.Reader
-}
-
-func (s *sent) Read(b []byte) (n int, err error) {
-	if s.r == nil {
-		if s.r, err = s.next(); err != nil {
-			return 0, err
-		}
-	}
-	return s.r.Read(b)
-}

@@ -63,7 +63,7 @@ const (
 	aRecord = "record"
 )
 
-// overLimit is by what a program knows that a record was too long, also where another one said so.
+// overLimit says that a record is too long. The command of commit cf052ecd goes by these words: see carried.
 const overLimit = "is over the limit of "
 
 // tooLong is the error for a record over the limit.

@@ -1,0 +1,203 @@
+package aofcmd
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/aofclient"
+	"github.com/aof2/aof/aofhttp"
+)
+
+// reading runs near on the store if this process can have it, and otherwise far on the program that serves it. With carried, that program runs the
+// whole verb: the routes have no way to leave out what is not local, or to name what they pass over among several streams.
+//
+// With follows, a reader goes on behind the record that it returned last when the connection breaks, or the server is started again.
+func (a *app) reading(ctx context.Context, carried, follows bool, near func(*aof.Store) error, far func(*remote) error) error {
+	if carried {
+		return a.withStore(ctx, false, near)
+	}
+	var s *remote
+	beside, err := a.withStoreOr(ctx, false, near, func() (err error) {
+		s, err = a.connect(ctx, "", follows)
+		return err
+	})
+	if !beside {
+		return err
+	}
+	defer s.close()
+	return far(s)
+}
+
+// cat prints one stream.
+func (s *remote) cat(ctx context.Context, name string, o catOptions) error {
+	bounds, err := s.client.Stream(name).Bounds(ctx)
+	if err != nil {
+		return s.explain(name, err)
+	}
+	return s.catFrom(ctx, source{name, bounds, s.terms.Incomplete, func(r aof.ReaderOptions) (recordReader, error) {
+		if !o.follow && r.To < max(r.From, r.FromCursor.Seq+1) { // no record is asked for, and a reader without an end would follow
+			r.To, r.ToNewest = 0, true
+		}
+		return s.reader(ctx, name, r)
+	}}, o)
+}
+
+// lookAway prints several streams of a store that is served.
+func (c *manyCat) lookAway(ctx context.Context, s *remote) error {
+	alone, err := c.aloneAway(ctx, s)
+	if err != nil {
+		return err
+	}
+	if alone && !c.options.after.set {
+		return s.cat(ctx, c.names[0], c.options)
+	}
+	chosen := aof.StoreReaderOptions{Names: c.names}
+	if c.printer.named = !alone; alone {
+		chosen.Only = func(name string) bool { return name == c.names[0] }
+	}
+	return c.look(ctx, shelf{
+		choose: func() (aof.StoreReaderOptions, error) { return chosen, nil },
+		reader: func(ctx context.Context, o aof.StoreReaderOptions) (storeReader, error) {
+			return s.readAll(ctx, o), nil
+		},
+		end: s.end, hidden: s.terms.Incomplete, lasts: c.options.follow,
+	})
+}
+
+// aloneAway reports whether only one stream is meant, and refuses a name that means none, as chosen does.
+func (c *manyCat) aloneAway(ctx context.Context, s *remote) (alone bool, err error) {
+	for _, name := range c.names {
+		if !isMany([]string{name}) {
+			if _, err := s.client.Stream(name).Bounds(ctx); err != nil {
+				return false, s.explain(name, err)
+			}
+			alone = len(c.names) == 1
+			continue
+		}
+		if len(c.names) == 1 {
+			if first, err := s.firstReadable(ctx, name); err != nil || first == name {
+				return true, err
+			}
+		}
+		if c.needs(name) {
+			if err := s.meansSome(ctx, name); err != nil {
+				return false, err
+			}
+		}
+	}
+	return alone, nil
+}
+
+// meansSome refuses a name with a star that means no stream which the token may read. A token may read streams that it may not list.
+func (s *remote) meansSome(ctx context.Context, name string) error {
+	if first, err := s.firstReadable(ctx, strings.TrimSuffix(name, "*")); err != nil || first != "" {
+		return err
+	}
+	for _, err := range s.client.Read(ctx, aof.StoreReaderOptions{Names: []string{name}, Last: 1, ToNewest: true}) {
+		return s.explain("", err)
+	}
+	return s.noStream(name)
+}
+
+// firstReadable is the first stream whose name begins so and that the token may read, "" if there is none.
+func (s *remote) firstReadable(ctx context.Context, prefix string) (string, error) {
+	for info, err := range s.client.Streams(ctx, prefix) {
+		var terms aofclient.Terms
+		if err == nil {
+			terms, err = s.client.Terms(ctx, info.Name)
+		}
+		if err != nil || slices.Contains(terms.May, aofhttp.Read.String()) {
+			return info.Name, s.explain("", err)
+		}
+	}
+	return "", nil
+}
+
+// farStreams reads several streams of a store that is served.
+type farStreams struct {
+	from    *remote
+	records chan farRecord
+	end     context.CancelFunc
+	at      aof.Position
+	empty   aof.Position // at, if there is no record; set before records is closed
+}
+
+type farRecord struct {
+	aof.StreamRecord
+	err error
+}
+
+// farAhead is how many records may have arrived that are not printed yet.
+const farAhead = 1000
+
+func (s *remote) readAll(ctx context.Context, o aof.StoreReaderOptions) *farStreams {
+	ctx, end := context.WithCancel(ctx)
+	r := &farStreams{from: s, records: make(chan farRecord, farAhead), end: end, at: o.After}
+	go func() {
+		defer close(r.records)
+		var end aof.Position // where the reader stands if it finds no record
+		if o.ToNewest && o.After == (aof.Position{}) {
+			end, _ = s.client.End(ctx) // the reading meets the same error
+		}
+		defer func() { r.empty = end }()
+		for record, err := range s.client.Read(ctx, o) {
+			if ctx.Err() != nil {
+				return
+			}
+			select {
+			case r.records <- farRecord{record, err}:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return r
+}
+
+// TryNext returns the next record if it has arrived.
+func (r *farStreams) TryNext() (aof.StreamRecord, error) {
+	select {
+	case record, more := <-r.records:
+		if more {
+			return r.met(record)
+		}
+	default:
+	}
+	return aof.StreamRecord{}, aof.ErrWouldBlock
+}
+
+// Next returns the next record.
+func (r *farStreams) Next(ctx context.Context) (aof.StreamRecord, error) {
+	select {
+	case record, more := <-r.records:
+		if more {
+			return r.met(record)
+		}
+		r.at = cmp.Or(r.at, r.empty)
+	case <-ctx.Done():
+	}
+	return aof.StreamRecord{}, cmp.Or(context.Cause(ctx), io.EOF)
+}
+
+func (r *farStreams) met(record farRecord) (aof.StreamRecord, error) {
+	if err := r.from.met("", record.err); err != nil {
+		return aof.StreamRecord{}, err
+	}
+	r.at = record.Position()
+	return record.StreamRecord, nil
+}
+
+// Position is behind the last record.
+func (r *farStreams) Position() aof.Position { return r.at }
+
+// Close ends the reading.
+func (r *farStreams) Close() error {
+	r.end()
+	for range r.records { // until that has ended
+	}
+	return nil
+}
