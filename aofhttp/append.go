@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/logfile"
 	"github.com/aof2/aof/internal/wire"
 )
 
 // roomWait is how long an append waits for room.
 const roomWait = 2 * time.Second
 
-var appendParams = []string{"split", "create", "ack", "expect_next", "repeat"}
+var appendParams = []string{"split", "create", "ack", "expect_next", "repeat", "event_time"}
 
 // append appends the records in the body as one batch.
 func (c *call) append() error {
@@ -42,6 +43,9 @@ func (c *call) append() error {
 	if len(entries) == 0 {
 		return problem("invalid", "the body holds no records")
 	}
+	if ask.timed {
+		readEventTimes(entries, c.began)
+	}
 	batch := aof.Batch{Records: entries, ExpectNext: ask.expect, Ack: aof.AckAccepted}
 	var first aof.Seq
 	if st == nil {
@@ -64,6 +68,17 @@ func (c *call) append() error {
 		status = http.StatusCreated
 	}
 	return c.appended(status, first, entries)
+}
+
+// readEventTimes gives each record without an event time the one that it begins with. A time without a year is left out: the record may be of any age.
+func readEventTimes(entries []aof.Entry, now time.Time) {
+	for i := range entries {
+		if e := &entries[i]; e.EventTime.IsZero() && logfile.HasYear(e.Data) {
+			if at, has := logfile.Time(e.Data, now); has {
+				e.EventTime = at
+			}
+		}
+	}
 }
 
 // beginWith makes the stream with a batch: both are there afterwards, or neither. If somebody was faster, it appends to that stream.
@@ -176,9 +191,9 @@ func (c *call) appended(status int, first aof.Seq, entries []aof.Entry) error {
 
 // appendAsk is what an append asks for beside its body.
 type appendAsk struct {
-	create, accepted, repeat bool
-	expect                   aof.Seq
-	cut                      func(*records) error
+	create, accepted, repeat, timed bool
+	expect                          aof.Seq
+	cut                             func(*records) error
 }
 
 func (c *call) askAppend() (ask appendAsk, err error) {
@@ -192,6 +207,9 @@ func (c *call) askAppend() (ask appendAsk, err error) {
 		return ask, err
 	}
 	if ask.repeat, err = c.flag("repeat"); err != nil {
+		return ask, err
+	}
+	if ask.timed, err = c.flag("event_time"); err != nil {
 		return ask, err
 	}
 	expect, given, err := c.number("expect_next", 1)

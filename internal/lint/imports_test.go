@@ -32,7 +32,7 @@ var importTable = map[string]row{
 	"internal/page":     {code: []string{"docs"}},
 	"docs":              {tests: []string{".", "aoftest", "aofhttp"}},
 	"docs/format":       {tests: []string{".", "aoftest", "github.com/klauspost/compress/zstd"}},
-	"aofhttp":           {code: []string{".", "internal/bearer", "internal/cgroup", "internal/checkup", "internal/crowd", "internal/fsys", "internal/page", "internal/wire", "internal/moment", "internal/metric", "internal/mark", "internal/parting", "internal/socket", "github.com/klauspost/compress/zstd"}, tests: []string{"aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "internal/pipes"}},
+	"aofhttp":           {code: []string{".", "internal/bearer", "internal/cgroup", "internal/checkup", "internal/crowd", "internal/fsys", "internal/logfile", "internal/page", "internal/wire", "internal/moment", "internal/metric", "internal/mark", "internal/parting", "internal/socket", "github.com/klauspost/compress/zstd"}, tests: []string{"aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "internal/pipes"}},
 	"aofhttp/tokenfile": {code: []string{"aofhttp", "internal/fsys", "internal/watched", "github.com/pelletier/go-toml/v2"}},
 	"internal/watched":  {},
 	"internal/aside":    {},
