@@ -17,17 +17,24 @@ func catchUp(t *testing.T, files int) uint64 {
 	r := l.open(Past{})
 	l.wants(r, "begin\n")
 	l.move("-20260000")
-	want := ""
 	for i := range files {
-		text := fmt.Sprintf("banner\n%d\n", i)
 		l.now = l.now.Add(-time.Second)
-		l.put(l.path+fmt.Sprintf("-%d", 20260001+i), text)
-		want += text
+		l.put(l.path+fmt.Sprintf("-%d", 20260001+i), fmt.Sprintf("banner\n%d\n", i))
 	}
 	l.put(l.path, "end\n")
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	l.wants(r, want+"end\n")
+	for i := range files {
+		text := fmt.Sprintf("banner\n%d\n", i)
+		if got, err := r.Lines(100, 100); err != nil || string(got) != text {
+			t.Fatalf("got %q, want %q; %v", got, text, err)
+		}
+		if r.Take(len(text)); files-i > mostKeptFiles+1 { // as on a slow machine
+			_, err := r.Keep()
+			l.must(err)
+		}
+	}
+	l.wants(r, "end\n")
 	runtime.ReadMemStats(&after)
 
 	r.Close()
@@ -41,8 +48,8 @@ func catchUp(t *testing.T, files int) uint64 {
 
 // More files may wait than texts are known. Each is read once, and costs the same however many there are.
 func TestManyFilesWait(t *testing.T) {
-	if some, many := catchUp(t, 80), catchUp(t, 320); many > 5*some {
-		t.Errorf("80 files take %d allocations, and 320 take %d", some, many)
+	if some, many := catchUp(t, 110), catchUp(t, 330); many > 4*some {
+		t.Errorf("110 files take %d allocations, and 330 take %d", some, many)
 	}
 }
 

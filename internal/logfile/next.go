@@ -64,9 +64,9 @@ func (r *Reader) next() (*source, error) {
 
 // early reports whether a file before this one may just be getting lines, or the end of one.
 func (r *Reader) early(s *source) bool {
-	written := func(f file) bool { return !f.packed() && !quiet(f.info, r.late) }
+	busy := func(f file) bool { return !f.packed() && !quiet(f.info, r.late) }
 	unended := func(o *source) bool { return s.live && o != s && !o.final && o.seen.offset > o.at.offset }
-	return slices.ContainsFunc(r.files[max(0, s.turn-near):s.turn], written) || slices.ContainsFunc(r.open, unended)
+	return slices.ContainsFunc(r.files[max(0, s.turn-near):s.turn], busy) || slices.ContainsFunc(r.open, unended)
 }
 
 // quiet reports whether nothing was written to a file for a while.

@@ -28,6 +28,7 @@ type Reader struct {
 	files   []file      // these and, without a path, the other open ones, the oldest first
 	done    map[id]bool // the older ones among them of which all was read
 	waiting []*source   // those that may have something new, the next one first
+	waited  int         // how many these were when Keep was called last
 
 	sought *Text // was read last, and may be elsewhere by now
 	needed bool  // lines may be missing if no file has it
@@ -184,7 +185,10 @@ const (
 // Keep is for somebody who cannot take lines for a while. It keeps the files open that have something new, so that they can be read when they were removed
 // or moved away. all is false if that is too much, and some are not.
 func (r *Reader) Keep() (all bool, err error) {
-	err, all = r.look(), true
+	if n := len(r.waiting); n <= mostKeptFiles || n >= r.waited { // while more than that are being read, a look costs much and finds none to keep
+		err = r.look()
+	}
+	r.waited, all = len(r.waiting), true
 	size := int64(0)
 	for i, s := range r.waiting {
 		if s.gone {
@@ -196,10 +200,12 @@ func (r *Reader) Keep() (all bool, err error) {
 			r.drop(s)
 			all = false
 		default:
-			err = cmp.Or(passing(err), r.hold(s))
+			err = cmp.Or(err, r.hold(s))
 		}
 	}
-	r.waiting = nil // lines that are on their way may be taken before the next look
+	if err != nil || len(r.waiting) <= mostKeptFiles {
+		r.waiting = nil
+	}
 	return all, passing(err)
 }
 
@@ -250,6 +256,7 @@ func (r *Reader) TakeTo(t Text) {
 	}
 	r.past.Texts[len(r.past.Texts)-1] = t
 	if r.now == nil {
+		r.waiting = nil
 		r.seekLast()
 	}
 }

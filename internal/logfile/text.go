@@ -161,7 +161,7 @@ func timed(text []byte) []byte {
 		if line[len(line)-1] != '\n' || bytes.IndexByte(line, ':') < 0 {
 			continue
 		}
-		if _, ok := Time(line, time.Now()); ok || !HasYear(line) {
+		if _, ok := written(line, time.Now()); ok || !HasYear(line) {
 			return line
 		}
 	}

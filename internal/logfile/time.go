@@ -22,8 +22,14 @@ var (
 const noYear = 30 * 24 * time.Hour
 
 // Time returns the time that a line of a log begins with, or that a field of a JSON object has which is named for it. One without a zone is that of the
-// clocks here. What may be one of several times is none.
+// clocks here. What may be one of several times is none, and so is one that cannot be true.
 func Time(line []byte, now time.Time) (t time.Time, ok bool) {
+	t, ok = written(line, now)
+	return t, ok && t.Year() >= 1000 && t.Before(now.AddDate(1, 0, 0))
+}
+
+// written returns the time that a line says.
+func written(line []byte, now time.Time) (t time.Time, ok bool) {
 	line = bytes.TrimLeft(line, " \t")
 	if len(line) > 0 && line[0] == '{' {
 		return jsonTime(line, now)
