@@ -78,6 +78,7 @@ func TestDamageKeepsNoOthersFromTheBucket(t *testing.T) {
 		"a frame":            {at("record 7.", -20), 1},
 		"the run index":      {func(d *aoftest.Disk, f aof.FileInfo) { d.FlipBit(f.Path, 8*(f.DataBytes+40)) }, 0},
 		"the footer":         {func(d *aoftest.Disk, f aof.FileInfo) { d.FlipBit(f.Path, 8*(f.Bytes-20)) }, 0},
+		"the header":         {func(d *aoftest.Disk, f aof.FileInfo) { d.FlipBit(f.Path, 8*50) }, 0},
 		"all of a short one": {at("record 1", 0), 1},
 	} {
 		t.Run(what, func(t *testing.T) {

@@ -105,6 +105,9 @@ func (s *Store) clear(ctx context.Context, before map[uint32]uint64) error {
 	}
 	for most := math.MaxInt; ; {
 		err := s.clearOnce(ctx, before)
+		if strays := s.journal.Strays(); err == nil && len(strays) > 0 {
+			return &RemainsError{Files: strays, Err: errStray}
+		}
 		var left *RemainsError
 		if !errors.As(err, &left) || len(left.Objects) > 0 || len(left.Files) >= most {
 			return err
@@ -249,6 +252,8 @@ func (s *Store) forgotten(ctx context.Context, f *coordinator.Forgetting) error 
 		}
 	}
 }
+
+var errStray = fmt.Errorf("%w: it is not known what a damaged journal file holds that the store does not use; remove it", ErrCorrupt)
 
 var errKeptForCopy = errors.New("aof: another copy of this store may need what is in the bucket")
 

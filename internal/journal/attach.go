@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"slices"
 
 	"github.com/aof2/aof/internal/read"
+	"github.com/aof2/aof/internal/segment"
 )
 
 // SealedFile is a file that the catalog knows as sealed.
@@ -113,6 +116,10 @@ func (r *Recovery) closeRest() {
 // decided.
 func (r *Recovery) sealedFile(s SealedFile) *File {
 	c := r.list.files[s.ID]
+	if by := r.list.sealed[s.ID]; by != nil && by.footer.IndexHash == s.IndexHash {
+		c = by
+		r.add(read.Damage{File: fileName(s.ID), Length: segment.HeaderBytes, Problem: "the header does not verify"})
+	}
 	if r.j.view && c != nil && c.footer == nil {
 		c.sealedSince(s.Size)
 	}
@@ -192,20 +199,29 @@ func (c *candidate) sealedSince(size int64) {
 // collectRecycled frees files that were decided to be recycled, before the crash
 // came: they are older than the start, and the catalog does not know them.
 func (r *Recovery) collectRecycled(byID map[uint64]*File) {
-	for _, c := range r.list.sorted() {
+	files := r.list.sorted()
+	for _, id := range slices.Sorted(maps.Keys(r.list.broken)) {
+		if c := r.list.sealed[id]; c != nil && id < r.start.File {
+			files = append(files, c)
+		} else if r.list.broken[id] == badHeader && byID[id] == nil {
+			r.j.strays = append(r.j.strays, fileName(id))
+		}
+	}
+	for _, c := range files {
 		f := c.file
 		if byID[f.ID] != nil || r.known[f.ID] || f.ID >= r.start.File {
 			continue
 		}
 		held := int64(0)
 		var err error
-		if c.footer == nil { // given up before it held anything, or its footer is damaged
+		if c.footer == nil && f.Size() >= c.header.Capacity { // sealing makes a file shorter, whatever has become of its footer
 			held, err = r.acknowledged(f)
 		}
 		_ = f.CloseHandle() // it was opened for reading only
 		switch {
 		case err != nil || held > 0:
 			r.found.Notes = append(r.found.Notes, f.Name()+" is not known to hold nothing that is needed and is left alone")
+			r.j.strays = append(r.j.strays, f.Name())
 		case r.found.ReadOnly == nil:
 			r.step("%s was decided to be recycled, or given up: it is free", f.Name())
 			r.j.files.free = append(r.j.files.free, f)

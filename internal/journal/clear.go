@@ -218,3 +218,17 @@ func (j *Journal) holds(f *File, is func(ordinal uint32, first uint64) bool, say
 
 // FileName is where a hot file lies below the store's directory.
 func FileName(id uint64) string { return fileName(id) }
+
+// Strays returns the hot files that are left alone, because damage hides what they are. They may hold any record that was ever appended.
+func (j *Journal) Strays() (names []string) {
+	for _, name := range j.strays {
+		f, err := j.cfg.FS.Open(name)
+		if err == nil {
+			_ = f.Close() // it was not used
+		}
+		if !isNotExist(err) {
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -28,14 +28,15 @@ type candidate struct {
 // listing is what the journal's directory holds.
 type listing struct {
 	files  map[uint64]*candidate
-	broken map[uint64]string // files that carry the name of a hot file and are none of ours
-	tmp    []string          // left over from attempts to prepare a file
+	broken map[uint64]string     // files that carry the name of a hot file and are none of ours
+	sealed map[uint64]*candidate // those of them whose header does not verify, and whose footer says what they are
+	tmp    []string              // left over from attempts to prepare a file
 	notes  []string
 }
 
 // discover reads the header, the first frame and the footer of every hot file.
 func (j *Journal) discover() (*listing, error) {
-	l := &listing{files: map[uint64]*candidate{}, broken: map[uint64]string{}}
+	l := &listing{files: map[uint64]*candidate{}, broken: map[uint64]string{}, sealed: map[uint64]*candidate{}}
 	entries, err := j.cfg.FS.List(Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return l, nil
@@ -57,7 +58,9 @@ func (j *Journal) discover() (*listing, error) {
 				return l, err // with what is open by now
 			}
 			if err != nil {
-				l.broken[id] = err.Error()
+				if l.broken[id] = err.Error(); c != nil {
+					l.sealed[id] = c
+				}
 				continue
 			}
 			l.files[id] = c
@@ -102,13 +105,13 @@ func isReadFailure(err error) bool {
 	return err != nil && !errors.As(err, &broken)
 }
 
-// examine reads what identifies a hot file. Behind an error it is closed again.
+// examine reads what identifies a hot file. Behind an error it is closed again, and there is a candidate only if it has its footer and no header.
 func (j *Journal) examine(id uint64) (*candidate, error) {
 	f := newFile(j.cfg.FS, id, 0, read.StatePrepared)
 	f.Pool = j.handles
 	c, err := j.readIdentity(f)
 	if err != nil {
-		return nil, errors.Join(err, f.CloseHandle())
+		return c, errors.Join(err, f.CloseHandle())
 	}
 	return c, nil
 }
@@ -135,7 +138,7 @@ func (j *Journal) readIdentity(f *File) (*candidate, error) {
 	case errors.Is(err, segment.ErrVersion):
 		return nil, fmt.Errorf("%s: %w", f.Name(), err)
 	case err != nil:
-		return nil, errBroken{badHeader}
+		return byFooter(f, h, size), errBroken{badHeader}
 	case header.ID != f.ID:
 		return nil, errBroken{fmt.Sprintf("by its header it is file %d: it was renamed or copied", header.ID)}
 	case j.files.current.Generation != 0 && header.Store != j.files.current.Store:
@@ -149,6 +152,17 @@ func (j *Journal) readIdentity(f *File) (*candidate, error) {
 		return nil, err
 	}
 	return c, c.readRoll()
+}
+
+// byFooter identifies a sealed file without its header. It returns nil if the footer does not verify either.
+func byFooter(f *File, r io.ReaderAt, size int64) *candidate {
+	start, _, footer, _ := segment.LastSegment(r, size)
+	if start != 0 || footer.ID != f.ID {
+		return nil
+	}
+	f.Nonce = footer.Nonce
+	f.SetSize(size)
+	return &candidate{file: f, footer: &footer}
 }
 
 // readRoll reads the first frame.

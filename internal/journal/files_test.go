@@ -67,7 +67,7 @@ func TestFilesAreHeldAgainstWhatIsKnownOfThem(t *testing.T) {
 		},
 		{
 			"the header of the sealed file does not verify", func(_ *testing.T, m *memfs.Mem) { flip(m, sealed, 50) },
-			outcome{records: []string{"!1-1", "b", "c", "d"}, damage: 1},
+			outcome{records: []string{"a", "b", "c", "d"}, damage: 1},
 			&outcome{damage: 4, readOnly: true},
 		},
 		{

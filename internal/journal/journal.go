@@ -104,6 +104,7 @@ type Journal struct {
 		tail    *File   // the file that held the end of the journal at open
 		goesOn  bool    // this life writes to it
 	}
+	strays  []string // damaged files that have no place in the journal; never changes after Attach
 	order   order
 	metrics Metrics
 	clock   clock
@@ -246,8 +247,7 @@ func (j *Journal) Lane(ordinal uint32) *Lane {
 	return j.mu.lanes[ordinal]
 }
 
-// DropLane forgets the lane of a deleted stream and wakes whoever waits at its
-// tail.
+// DropLane forgets the lane of a deleted stream and wakes whoever waits at its tail.
 func (j *Journal) DropLane(l *Lane) {
 	j.mu.Lock()
 	delete(j.mu.lanes, l.Ordinal)

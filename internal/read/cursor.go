@@ -421,7 +421,12 @@ func (f *File) checkIdentity() error {
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", f.name, ErrStale)
 	}
-	if h, err := segment.DecodeHeader(b); err != nil || h.Nonce != f.Nonce {
+	h, err := segment.DecodeHeader(b)
+	if err != nil && f.State() == StateSealed { // its footer has the nonce too
+		_, _, footer, _ := segment.LastSegment(f, f.Size())
+		h.Nonce = footer.Nonce
+	}
+	if h.Nonce != f.Nonce {
 		return fmt.Errorf("%s: %w", f.name, ErrStale)
 	}
 	return nil
