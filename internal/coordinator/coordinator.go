@@ -247,6 +247,8 @@ func (c *Coordinator) do(a Action, seen uint64) {
 		c.cfg.Journal.Roomier()
 	case err == nil && (lent || 1<<a.Kind&(1<<Merge|1<<Evict|1<<Drop|1<<Remove|1<<Snapshot) != 0):
 		c.cfg.Journal.Nudge()
+	case a.Kind == Merge && c.Looks(): // the cutter has waited for its end
+		c.cfg.Journal.Nudge()
 	}
 	if err != nil {
 		c.tell(a, err, full)

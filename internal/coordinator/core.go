@@ -47,6 +47,7 @@ type core struct {
 		recut   map[uint64]bool      // packs that were cut again in this life, or could not be
 		looked  map[uint64]bool      // hot files that were looked at in this life for records that their packs lack
 		harmed  map[uint64]bool      // hot files with damage: each goes once its pack has all that is looked for
+		others  map[uint64]bool      // those of them that may hold streams which were deleted before they were sealed
 		refills map[uint64]bool      // packs without a hot file for which the source was asked
 		asked   bool                 // somebody wants damage to be mended
 		objects bool                 // also that of objects, while he waits
@@ -59,7 +60,7 @@ type core struct {
 func newCore(cfg Config) *core {
 	co := &core{cfg: cfg, dates: past.Open(cfg.FS, cfg.Retain.Now), stop: make(chan struct{}), ids: make(chan struct{}, 1)}
 	co.mu.uncut, co.mu.recut, co.mu.looked = map[uint64]uncutFile{}, map[uint64]bool{}, map[uint64]bool{}
-	co.mu.harmed, co.mu.refills = map[uint64]bool{}, map[uint64]bool{}
+	co.mu.harmed, co.mu.others, co.mu.refills = map[uint64]bool{}, map[uint64]bool{}, map[uint64]bool{}
 	return co
 }
 

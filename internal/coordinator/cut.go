@@ -80,7 +80,7 @@ func (ct *cutter) cut(file uint64) error {
 	if err != nil {
 		return ct.uncut(file, fmt.Errorf("decide that %s lies in pack %d: %w", f.Name(), pack, errors.Join(err, ct.unwrite(pack))))
 	}
-	if ct.lookedAt(file, len(k.missing) > 0 || k.found != nil); len(k.missing) > 0 || k.found != nil {
+	if ct.lookedAt(f, len(k.missing) > 0 || k.found != nil); len(k.missing) > 0 || k.found != nil {
 		if err := ct.cfg.Journal.TellDamage(f); err != nil && !errors.Is(err, read.ErrStale) {
 			return err
 		}
@@ -260,15 +260,15 @@ func (k *packer) others(err error) error {
 }
 
 // runOf says where the records of a run lie. indexed is false if the run index does not verify: then the file is searched for them, and nothing is
-// known of their digest.
+// known of their digest. In a file that is missing they lie nowhere.
 func (k *packer) runOf(r catalog.Run) (info segment.Run, indexed bool, err error) {
 	file := k.of(r.Ordinal)
 	info, err = k.c.cfg.Journal.Records.RunOf(file, r.Ordinal)
 	var damage *read.DamageError
-	if !errors.As(err, &damage) || file.State() == read.StateMissing {
+	if !errors.As(err, &damage) {
 		return info, true, err
 	}
-	if k.found == nil || k.in != nil {
+	if file.State() != read.StateMissing && (k.found == nil || k.in != nil) {
 		if k.found, err = file.Extents(); err != nil {
 			return info, false, err
 		}

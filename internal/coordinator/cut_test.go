@@ -338,7 +338,7 @@ func TestFilesAreGivenUpWhileOneIsCut(t *testing.T) {
 }
 
 // A file that is missing, or cannot be read for now, does not keep others from being
-// cut; the one that cannot be read is cut once it can.
+// cut. The one that cannot be read is cut once it can; the pack of the other lacks all records.
 func TestAFileThatCannotBeReadKeepsNoOtherFromBeingCut(t *testing.T) {
 	for _, what := range []string{"missing", "unreadable"} {
 		s := newTidal(t, memfs.New(1), 3) // the file that was open is sealed in the next life
@@ -372,12 +372,12 @@ func TestAFileThatCannotBeReadKeepsNoOtherFromBeingCut(t *testing.T) {
 				}
 			}
 		}
-		if n := s.warmPacks(); n != 3 {
+		if n := s.warmPacks(); what == "unreadable" && n != 3 {
 			t.Fatalf("%s: %d packs", what, n)
 		}
 		s.mem.SetHook(nil)
 		s.settle()
-		if n := s.warmPacks(); what == "unreadable" && n != 4 {
+		if n := s.warmPacks(); n != 4 {
 			t.Errorf("%s: %d packs in the end", what, n)
 		}
 		s.end()

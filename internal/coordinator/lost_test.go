@@ -53,13 +53,7 @@ func TestAPackThatNoTierKnowsIsDamage(t *testing.T) {
 // What could not be cut is forgotten with its file: as long as there is such a file, all are looked through each time.
 func TestAFileThatIsGoneIsForgotten(t *testing.T) {
 	s := newTidal(t, memfs.New(1), 3)
-	mem := s.kill()
-	mem.DeleteFile("journal/0000000000000001.aof")
-	s = s.reopened(mem)
-	s.more(1)
-	if err := s.c.cut(1); err == nil || len(s.c.mu.uncut) != 1 {
-		t.Fatalf("%v, %v", err, s.c.mu.uncut)
-	}
+	s.c.leave(1, &read.DamageError{Problem: "the digest of the records does not match"})
 	for i, l := range s.lanes {
 		s.trim(l, uint64(len(s.want[i])))
 	}
@@ -99,4 +93,23 @@ func TestAPackThatIsBeingFetchedIsCutAgainLater(t *testing.T) {
 		t.Error("it was given up")
 	}
 	s.same("in the end")
+}
+
+// Who waits for a damaged pack to be made again goes on waiting while a merge holds that up.
+func TestAMergeOnlyHoldsUpMending(t *testing.T) {
+	s := newTidal(t, memfs.New(1), 2)
+	s.settle()
+	if err := errors.Join(s.c.snapshot(), s.c.snapshot(), s.c.recycle(1)); err != nil {
+		t.Fatal(err)
+	}
+	s.warm.Doubt(1)
+	s.c.LookAgain(nil, false)
+	s.c.setMerging(9, nil)
+	if a := s.c.next(&everyone, s.j.Changed().At()); !s.c.Looks() || a.Kind == Cut {
+		t.Errorf("it is due: %t, and next comes %+v", s.c.Looks(), a)
+	}
+	s.c.setMerging(0, nil)
+	if s.settle(); s.c.Looks() {
+		t.Error("it is still due")
+	}
 }

@@ -68,9 +68,6 @@ func (c *Coordinator) Looks() (due bool) {
 func (co *core) toRefill(cat *catalog.Catalog) uint64 {
 	co.mu.Lock()
 	defer co.mu.Unlock()
-	if co.mu.merging.id != 0 {
-		return 0
-	}
 	for _, pack := range co.cfg.Warm.Doubted() {
 		if co.isSalvaged(cat, pack) && !co.mu.refills[pack] {
 			return pack
@@ -141,12 +138,29 @@ func (co *core) source() Source {
 }
 
 // lookedAt notes that a file was looked at for records that cannot be read, and whether it is damaged.
-func (co *core) lookedAt(file uint64, harmed bool) {
+func (co *core) lookedAt(f *journal.File, harmed bool) {
+	var others bool
+	if harmed {
+		_, runs, err := co.cfg.Journal.SealedAs(f)
+		co.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+			known, _ := cat.File(f.ID)
+			others = err != nil || len(runs) > len(known.Runs)
+		})
+	}
 	co.mu.Lock()
 	defer co.mu.Unlock()
-	if co.mu.looked[file] = true; harmed {
-		co.mu.harmed[file] = true
+	if co.mu.looked[f.ID] = true; harmed {
+		co.mu.harmed[f.ID], co.mu.others[f.ID] = true, others
 	}
+}
+
+// holdsDead reports whether a damaged hot file may hold records that were deleted or trimmed. The mutex of core is held.
+func (co *core) holdsDead(cat *catalog.Catalog, file uint64) bool {
+	f, _ := cat.File(file)
+	return co.mu.others[file] || slices.ContainsFunc(f.Runs, func(r catalog.Run) bool {
+		r.Last = r.First
+		return !cat.Live(r)
+	})
 }
 
 // Harmed says that a hot file is damaged. If its pack has all that is looked for, the file goes.
@@ -211,12 +225,12 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 	})
 	name, size := warm.Name(was), p.Size
 	if f != nil {
-		ct.lookedAt(f.ID, true)
+		ct.lookedAt(f, true)
 		name, size = f.Name(), ct.foreseenPack(f, runs)
 	} else {
 		k.in = ct.segmentsOf(&p)
 	}
-	gone := p.Evicted && !ct.mover.Bucket.Packs.Sound(was)
+	gone := p.Evicted && ct.mover.Bucket != nil && !ct.mover.Bucket.Packs.Sound(was)
 	harmed := !p.Evicted && !ct.cfg.Warm.Sound(was)
 	if f != nil && (gone || harmed) {
 		gone = true // and the file has what is left
@@ -239,6 +253,33 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 	return ct.remake(&k, runs, &p, last, name, gone)
 }
 
+// orPack returns a source that reads records in a pack, and asks another source, nil for none, for those that the pack has not got either.
+func (ct *cutter) orPack(p *catalog.PackState, from Source) Source {
+	old := packer{c: ct, in: ct.segmentsOf(p)}
+	return func(ordinal uint32, first, last uint64, add func(segment.Record, uint64) error) error {
+		lost := func(a, b uint64) error {
+			if a, b = max(a, first), min(b, last); from == nil || a > b {
+				return nil
+			}
+			return from(ordinal, a, b, add)
+		}
+		i := slices.IndexFunc(p.Segments, func(g catalog.Segment) bool { return g.Ordinal == ordinal })
+		if i < 0 || catalog.Within(p.Missing, catalog.Range{Ordinal: ordinal, First: first, Last: last}) {
+			return lost(first, last)
+		}
+		info, _, err := old.runOf(catalog.Run{Ordinal: ordinal, First: p.Segments[i].First, Last: p.Segments[i].Last})
+		if err != nil {
+			return err
+		}
+		return ct.cfg.Journal.Records.ReadRun(old.of(ordinal), &info, func(rec segment.Record, epoch uint64) error {
+			if rec.Seq < first || rec.Seq > last {
+				return nil
+			}
+			return add(rec, epoch)
+		}, lost)
+	}
+}
+
 // mendLater has a pack made again when there is room, if there was none.
 func (ct *cutter) mendLater(file, pack uint64, err error) {
 	if !errors.Is(err, fsys.ErrNoSpace) {
@@ -255,6 +296,9 @@ func (ct *cutter) mendLater(file, pack uint64, err error) {
 // gone, the new pack need not have more than p had.
 func (ct *cutter) remake(k *packer, runs []catalog.Run, p *catalog.PackState, last uint64, name string, gone bool) error {
 	was := p.Pack
+	if k.file != nil { // it may have lost more since it was cut
+		k.from = ct.orPack(p, k.from)
+	}
 	w, err := ct.cfg.Warm.Write(k.pack, k.pass, ct.cutting.Calm, func(add func([]byte) error) error { return k.runs(runs, add) })
 	if err == nil { // what is left out must be gone for good before nothing has it any more
 		err = ct.cfg.Journal.WaitDecided(context.Background(), last)

@@ -46,7 +46,7 @@ func (c *Coordinator) state(does set, seen uint64) State {
 	short := wanted > 0 && c.mover.Fits(wanted) != nil
 	c.cfg.Ledger.Read(func(cat *catalog.Catalog) {
 		c.files(cat, &s)
-		if s.ToRecut = c.toRecut(cat); s.ToRecut == 0 && !c.cfg.HotOnly {
+		if s.ToRecut = c.toRecut(cat); s.ToRecut == 0 && !c.cfg.HotOnly && c.mergingID() == 0 { // a merge may want the next id
 			s.ToRecut = c.toRefill(cat)
 		}
 		if keeps {
@@ -172,9 +172,9 @@ func (co *core) oldestUncut(cat *catalog.Catalog) uint64 {
 }
 
 // goes reports whether a hot file that was cut may be removed now or soon. wanted says that it is to go because of what was deleted in it, as it
-// is once that has been for long enough: then it does not stay for records that its pack lacks.
+// is once that has been for long enough: then it does not stay for records that its pack lacks. Without wanted, the mutex of core is held.
 func (co *core) goes(cat *catalog.Catalog, file uint64, wanted bool) bool {
-	if wanted || cat.AnyDied() && co.isOld(cat, file) {
+	if wanted || cat.AnyDied() && co.isOld(cat, file) && co.holdsDead(cat, file) {
 		co.mover.LetGo(cat, file)
 	}
 	return co.mover.GoesSoon(cat, file)
