@@ -64,7 +64,7 @@ func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendR
 			report.Damaged = append(report.Damaged, d.File)
 			continue
 		}
-		switch err := s.mend(d.File, backup); {
+		switch err := s.mend(ctx, d.File, backup); {
 		case err == nil:
 			report.Mended = append(report.Mended, d.File)
 			if m := s.coordinator.Mover(); m != nil && path.Dir(d.File) != journal.Dir {
@@ -204,7 +204,7 @@ func eachRecord(j *journal.Journal, l *journal.Lane, first, last uint64, each fu
 }
 
 // mend replaces one file. The error is fs.ErrNotExist if the backup has no such file, or if it is none that can be replaced.
-func (s *Store) mend(name string, backup *View) error {
+func (s *Store) mend(ctx context.Context, name string, backup *View) error {
 	id := idIn(name)
 	var file catalog.FileState
 	var pack catalog.PackFile
@@ -223,7 +223,7 @@ func (s *Store) mend(name string, backup *View) error {
 	}
 	defer func() { _ = from.Close() }() // it was only read from
 	if isHot {
-		return s.journal.Replace(f, from, journal.Seal{DataEnd: file.DataEnd, Size: file.Size, Checksum: file.Checksum, IndexHash: file.IndexHash})
+		return s.journal.Replace(ctx, f, from, journal.Seal{DataEnd: file.DataEnd, Size: file.Size, Checksum: file.Checksum, IndexHash: file.IndexHash})
 	}
 	known := packs.Known{ID: id, Size: pack.Size, Raw: pack.Raw, Checksum: pack.Checksum}
 	return s.tier.Repair(known, pack.Hash, func(int) error { return nil }, func(put func([]byte) error) error {

@@ -25,7 +25,10 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 	}
 	began := s.events.harmed.began()
 	found := s.recovery
-	found.Damage = slices.DeleteFunc(slices.Clone(found.Damage), s.Mended)
+	found.Damage = slices.DeleteFunc(slices.Clone(found.Damage), func(d Damage) bool {
+		f := s.journal.Hot(idIn(d.File))
+		return s.Mended(d) || f != nil && f.Name() == d.File && f.Replaced()
+	})
 	rep, err := verify(ctx, s.fs, s.journal, s.ledger, s.below, found, o)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,8 @@
 package journal
 
 import (
+	"sync/atomic"
+
 	"fmt"
 
 	"github.com/aof2/aof/internal/fsys"
@@ -15,6 +17,7 @@ const maxHandles = 128
 // File is a hot file: what readers see of it, and what the journal knows while it is not sealed.
 type File struct {
 	*read.File
+	replaced atomic.Bool
 
 	fs       fsys.FS
 	frames   int    // frames of records and decisions

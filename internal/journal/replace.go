@@ -1,12 +1,14 @@
 package journal
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 
 	"github.com/aof2/aof/internal/fsys"
+	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
 )
 
@@ -14,8 +16,23 @@ import (
 var ErrOther = errors.New("journal: this is not the file that was sealed")
 
 // Replace puts a copy in the place of a sealed file. Only the bytes that the file was sealed with are taken, by the checksums in want; anything else is
-// ErrOther, and the file stays as it was. The copy is read back from the disk before.
-func (j *Journal) Replace(f *File, from io.ReaderAt, want Seal) (err error) {
+// ErrOther, and the file stays as it was. The copy is read back from the disk before. A file that was damaged before it was sealed is so in
+// the copy too: that is ErrOther as well.
+func (j *Journal) Replace(ctx context.Context, f *File, from io.ReaderAt, want Seal) error {
+	if err := j.replace(f, from, want); err != nil || f.State() == read.StateMissing {
+		return err
+	}
+	damage, err := j.Records.Alone(ctx, f.File)
+	switch {
+	case errors.Is(err, read.ErrStale):
+		return nil // nobody needs it any more
+	case err == nil && len(damage) > 0:
+		return ErrOther
+	}
+	return err
+}
+
+func (j *Journal) replace(f *File, from io.ReaderAt, want Seal) (err error) {
 	if !f.Acquire() {
 		return nil // nobody needs it any more
 	}
@@ -35,10 +52,15 @@ func (j *Journal) Replace(f *File, from io.ReaderAt, want Seal) (err error) {
 	if err := f.fs.SyncDir(Dir); err != nil {
 		return fmt.Errorf("mend %s: %w", f.Name(), err)
 	}
+	f.SetSize(want.Size)
+	f.replaced.Store(true)
 	f.ForgetFooter()
 	j.Records.ForgetIndex(f.File)
 	return f.CloseHandle() // whoever reads next opens the new one
 }
+
+// Replaced reports whether Replace has put a copy in the place of the file since it was opened.
+func (f *File) Replaced() bool { return f.replaced.Load() }
 
 // copyWhole writes a sealed file, and verifies what has reached the disk.
 func copyWhole(to fsys.File, from io.ReaderAt, want Seal) error {
