@@ -86,7 +86,7 @@ func (s *Store) copyOnce(ctx context.Context, c *backup.Copy) (*backup.Report, e
 	var p pace.Pacer
 	return c.Take(ctx, backup.Source{
 		Journal: s.journal, Ledger: s.ledger, Below: s.below, GiveWay: func() { p.GiveWay(s.journal, ctx.Done()) },
-		FS: s.fs, Unread: unread(s.journal, s.recovery.Damage),
+		FS: s.fs, Unread: s.unread,
 	})
 }
 

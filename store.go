@@ -45,6 +45,7 @@ type Store struct {
 	below       *locator.Locator
 	coordinator *coordinator.Coordinator
 	recovery    Recovery
+	unread      []string // hot files of which it knows nothing
 	events      *eventFeed
 	streamed    *streamFeed
 	fetches     *fetchPool
@@ -124,6 +125,7 @@ func (s *Store) open(ctx context.Context) error {
 		return err
 	}
 	s.journal, s.ledger, s.recovery, s.tier, s.cold, s.below = l.journal, l.ledger, l.report, l.tier, l.cold, l.below
+	s.unread = unread(s.journal, s.recovery.Damage) // before one of them is recycled
 	s.coordinator = coordinator.New(coordinator.Config{
 		FS: s.room, Journal: s.journal, Ledger: s.ledger, Warm: s.tier, WarmRoom: s.warmRoom, HotOnly: s.opts.HotOnly, Merge: mergeOf(s.opts.FS), SliceHolds: sliceHolds(s.opts.FS), MostUncut: uncutOf(s.opts.FS), LocalAge: s.opts.LocalAge, DeletedAge: s.opts.deletedAge(), Retain: s.opts.retain(), Store: l.store, Snapshots: l.snapshots, Event: s.acted, Yield: yieldsOf(s.fs),
 		Bucket: l.bucket(s.room, &s.opts), MoveEvent: s.events.mover,

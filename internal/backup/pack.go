@@ -20,7 +20,7 @@ func (r *round) pack(p pack) error {
 		return gone(err)
 	}
 	if err != nil { // it was missing, or had another size, when the store was opened
-		damage, err := r.damageOf(p)
+		damage, err := r.damageOf(p, warm.Name(p.id))
 		r.report.Damage = append(r.report.Damage, damage...)
 		return err
 	}
@@ -34,12 +34,12 @@ func (r *round) pack(p pack) error {
 		if r.bad[p.id] = true; r.stands[p.id] {
 			return nil, errGone // the next state has the hot file too
 		}
-		return r.damageOf(p)
+		return r.damageOf(p, warm.Name(p.id))
 	})
 }
 
 // damageOf finds out which records are lost with a pack that does not verify.
-func (r *round) damageOf(p pack) ([]read.Damage, error) {
+func (r *round) damageOf(p pack, name string) ([]read.Damage, error) {
 	v := r.Journal.Records.NewVerifier(nil)
 	state, _ := r.catalog.Pack(p.id)
 	for _, s := range state.Segments {
@@ -47,8 +47,8 @@ func (r *round) damageOf(p pack) ([]read.Damage, error) {
 			v.Passed(&l.Stream, s.First-1) // what came before it is not missed
 		}
 	}
-	_, err := r.Below.Verify(r.ctx, v, r.Journal, p.id, nil, false, func(int64) {})
-	return orAll(v.Damage, warm.Name(p.id), p.Size), gone(err)
+	_, err := r.Below.Verify(r.ctx, v, r.Journal, p.id, nil, p.Evicted, func(int64) {})
+	return orAll(v.Damage, name, p.Size), gone(err)
 }
 
 // leased is the file of a pack, read under a lease for each read.
@@ -63,7 +63,7 @@ func (l leased) ReadAt(b []byte, off int64) (int, error) {
 	return l.Stored().ReadAt(b, off)
 }
 
-// fetch copies a pack from the bucket. One that is not there as it was written stays one that is only in the bucket.
+// fetch copies a pack from the bucket, also with wrong bytes. One that is not there, or has another size, stays one that is only in the bucket.
 func (r *round) fetch(p pack) error {
 	from, err := r.Below.Cold.Pack(p.id)
 	if err != nil {
@@ -71,7 +71,7 @@ func (r *round) fetch(p pack) error {
 	}
 	defer from.Quietly()() // a backup is no reason to bring it here
 	name := warm.Name(p.id)
-	err = r.put(name, part{size: p.Size, sealed: true}, func(w io.Writer) ([]read.Damage, error) { return nil, r.bring(w, p) })
+	err = r.put(name, part{size: p.Size, sealed: true}, func(w io.Writer) ([]read.Damage, error) { return r.bring(w, p, from.Name()) })
 	if errors.Is(err, packs.ErrDamaged) || errors.Is(err, cold.ErrMissing) {
 		delete(r.keep, name)
 		r.report.RemotePacks++
@@ -87,7 +87,7 @@ func (r *round) fetch(p pack) error {
 }
 
 // bring writes an object.
-func (r *round) bring(w io.Writer, p pack) error {
+func (r *round) bring(w io.Writer, p pack, key string) ([]read.Damage, error) {
 	sum := uint64(0)
 	err := r.Below.Cold.Fetch(r.ctx, p.id, func(b []byte) error {
 		sum = segment.Checksum(sum, b)
@@ -95,8 +95,8 @@ func (r *round) bring(w io.Writer, p pack) error {
 		_, err := w.Write(b)
 		return err
 	})
-	if err == nil && sum != p.Checksum {
-		err = fmt.Errorf("%w: the checksum of the object does not match", packs.ErrDamaged)
+	if err != nil || sum == p.Checksum {
+		return nil, err
 	}
-	return err
+	return r.damageOf(p, key)
 }
