@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aof2/aof/internal/account"
 	"github.com/aof2/aof/internal/ended"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
@@ -93,7 +94,8 @@ type Reader struct {
 	epochs  epochs
 	resumes bool // the record at that place has to be looked at first
 	fetches *fetchPool
-	fetch   *fetch // the last one TryNext has begun
+	account account.Account // of the context that it began with
+	fetch   *fetch          // the last one TryNext has begun
 	closed  bool
 	jumped  bool   // went to another record than the next one
 	place   uint64 // of the record that was returned last
@@ -108,10 +110,11 @@ func newReader(ctx context.Context, j *journal.Journal, known *ledger.Ledger, l 
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	r := &Reader{j: j, lane: l, name: name, to: o.To, ends: o.To != 0, fetches: p, undurable: o.Undurable, localOnly: o.LocalOnly, epochs: epochs{ledger: known}}
+	r := &Reader{j: j, lane: l, name: name, to: o.To, ends: o.To != 0, fetches: p, account: account.Of(ctx), undurable: o.Undurable, localOnly: o.LocalOnly, epochs: epochs{ledger: known}}
 	r.at.Stream = j.Identity(l, name, createdMs)
 	r.newCursor(1)
 	if err := r.begin(ctx, &o); err != nil {
+		r.cursor.Release()
 		r.cursor.Detach()
 		return nil, err
 	}

@@ -66,7 +66,7 @@ func (r *Reader) search(c *read.Cursor, from Seq, timeMs int64, remote bool) (ui
 	if r.undurable {
 		return c.FindTimeAccepted(timeMs, remote)
 	}
-	return r.j.Records.FindTime(&r.lane.Stream, uint64(from), timeMs, remote)
+	return r.j.Records.FindTime(&r.lane.Stream, uint64(from), timeMs, remote, r.account)
 }
 
 // searchFar is search in another goroutine, so that ctx ends the wait for another machine. It has a cursor of its own, because

@@ -18,7 +18,9 @@ func (r *Reader) anotherCursor(seq Seq) *read.Cursor {
 	if r.undurable {
 		return r.j.UndurableCursor(r.lane, uint64(seq))
 	}
-	return r.j.Records.Cursor(&r.lane.Stream, uint64(seq))
+	c := r.j.Records.Cursor(&r.lane.Stream, uint64(seq))
+	c.CountIn(r.account)
+	return c
 }
 
 // want tells the cursor what the reader is going to read. Who has gone from one record to another may want a record here

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/aof2/aof/internal/account"
 	"github.com/aof2/aof/internal/budget"
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/coordinator"
@@ -254,6 +255,11 @@ func (s *Store) Stream(ctx context.Context, name string) (*Stream, error) {
 	}
 	if err := s.settled(ctx, st.ticket); err != nil {
 		return nil, err
+	}
+	if in := account.Of(ctx); in != nil {
+		counted := *st
+		counted.account = in
+		return &counted, nil
 	}
 	return st, nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aof2/aof/internal/account"
 	"github.com/aof2/aof/internal/ended"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
@@ -125,6 +126,7 @@ type StoreReader struct {
 	j       *journal.Journal
 	ledger  *ledger.Ledger
 	fetches *fetchPool
+	account account.Account // in which the readers of its streams count
 	lends   bool
 	options StoreReaderOptions
 
@@ -154,7 +156,7 @@ func (s *Store) Reader(ctx context.Context, o StoreReaderOptions) (*StoreReader,
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
-	r := &StoreReader{j: s.journal, ledger: s.ledger, fetches: s.fetches, lends: lendsOf(s.opts.FS), news: s.journal.Follow()}
+	r := &StoreReader{j: s.journal, ledger: s.ledger, fetches: s.fetches, account: account.Of(ctx), lends: lendsOf(s.opts.FS), news: s.journal.Follow()}
 	return r, r.begin(ctx, o)
 }
 

@@ -7,6 +7,7 @@ import (
 	"math"
 	"sort"
 
+	"github.com/aof2/aof/internal/account"
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/journal"
 )
@@ -136,6 +137,9 @@ func (r *StoreReader) open(s *strand) (later bool, err error) {
 
 func (r *StoreReader) reader(ctx context.Context, s *strand, o ReaderOptions) (*Reader, error) {
 	o.LocalOnly = r.options.LocalOnly
+	if r.account != nil {
+		ctx = account.With(ctx, r.account)
+	}
 	reader, err := newReader(ctx, r.j, r.ledger, s.lane, s.name, s.created, o, r.fetches)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/aof2/aof/internal/account"
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ended"
 	"github.com/aof2/aof/internal/journal"
@@ -76,6 +77,7 @@ type Stream struct {
 	name     string
 	created  time.Time
 	metadata []byte
+	account  account.Account // in which its readers count; nil in the handle that the store keeps
 }
 
 // Name returns the stream's name.
@@ -345,6 +347,9 @@ func (st *Stream) Reader(o ReaderOptions) (*Reader, error) {
 func (st *Stream) reader(ctx context.Context, o ReaderOptions) (*Reader, error) {
 	if err := st.store.use(ctx); err != nil {
 		return nil, err
+	}
+	if st.account != nil {
+		ctx = account.With(ctx, st.account)
 	}
 	r, err := newReader(ctx, st.store.journal, st.store.ledger, st.lane, st.name, st.created.UnixMilli(), o, st.store.fetches)
 	if err != nil {

@@ -34,7 +34,7 @@ func (c *call) append() error {
 	if err != nil {
 		return err
 	}
-	defer body.free()
+	defer body.keep()
 	cut := records{body: body, most: int(c.h.store.Options().MaxBatch / leastRecord)}
 	if err := ask.cut(&cut); err != nil {
 		return err

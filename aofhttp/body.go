@@ -6,69 +6,54 @@ import (
 	"io"
 	"os"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
 )
 
-// body is what a request brought, in memory that counts.
-type body struct {
-	data   []byte
-	buffer *[]byte
-	memory *allowance
-	taken  int64
-}
-
-// free gives the memory back. Nothing of the data may be used any more.
-func (b *body) free() {
-	b.memory.give(b.taken)
-	if cap(b.data) <= pooled {
-		*b.buffer = b.data[:0]
-		buffers.Put(b.buffer)
-	}
-}
-
 const (
-	pooled     = 4 << 20 // a larger buffer is not kept for the next request
-	zstdWindow = 8 << 20 // the largest that decoders have to support, by RFC 8878
+	zstdWindow = 8 << 20  // the largest that decoders have to support, by RFC 8878
+	gzipReader = 64 << 10 // what one takes
 )
 
-var buffers = sync.Pool{New: func() any { return new(make([]byte, 0, 4<<10)) }}
-
 // body reads the whole body. Memory is taken for what has arrived, and not for what a header promises.
-func (c *call) body() (*body, error) {
+func (c *call) body() (*buffer, error) {
 	limit := c.h.o.MaxBody
 	if c.r.ContentLength > limit {
 		return nil, c.tooLong()
 	}
-	buffer := buffers.Get().(*[]byte)
-	b := &body{data: (*buffer)[:0], buffer: buffer, memory: c.h.memory}
-	from, done, err := c.decoded(b)
-	if err == nil {
-		defer done()
-		err = c.fill(b, from, limit)
-	}
+	from, done, err := c.decoded()
 	if err != nil {
-		b.free()
 		return nil, err
 	}
-	c.readBy(time.Time{})           // or the connection would count as broken while the records become durable
-	if err := c.due(); err != nil { // it may have taken days
-		b.free()
+	defer done()
+	b := &buffer{in: &c.bodies}
+	if err = c.fill(b, from, limit); err == nil {
+		c.readBy(time.Time{}) // or the connection would count as broken while the records become durable
+		err = c.due()         // it may have taken days
+	}
+	if err != nil {
+		b.keep()
 		return nil, err
 	}
 	return b, nil
 }
 
-func (c *call) fill(b *body, from io.Reader, limit int64) error {
-	most := limit + 1 // the last byte is for the end to be seen
-	if from == io.Reader(c.r.Body) && c.r.ContentLength >= 0 {
+func (c *call) fill(b *buffer, from io.Reader, limit int64) error {
+	most, known := limit+1, from == io.Reader(c.r.Body) && c.r.ContentLength >= 0 // the last byte is for the end to be seen
+	if known {
 		most = c.r.ContentLength + 1
 	}
 	for {
-		if len(b.data) == cap(b.data) || b.taken == 0 {
-			if err := b.grow(most); err != nil {
+		if has := int64(len(b.data)); len(b.data) == cap(b.data) {
+			size := min(max(2*has, 1<<20), has+8<<20)
+			if has == 0 {
+				size = 32 << 10
+			}
+			if known && most <= 2*size { // which spares a copy
+				size = most
+			}
+			if err := b.grow(int(min(size, most))); err != nil {
 				return err
 			}
 		}
@@ -84,32 +69,6 @@ func (c *call) fill(b *body, from io.Reader, limit int64) error {
 			return c.cutOff(err)
 		}
 	}
-}
-
-// hold takes memory for what is made of the body.
-func (b *body) hold(bytes int64) error {
-	if err := b.memory.hold(bytes, b.taken); err != nil {
-		return err
-	}
-	b.taken += bytes
-	return nil
-}
-
-// grow makes room for more: twice as much each time, but for no more than is to come.
-func (b *body) grow(most int64) error {
-	size := int64(max(cap(b.data), 4<<10))
-	if len(b.data) == cap(b.data) {
-		size = max(2*size, 1<<20)
-	}
-	size = max(min(size, most), int64(cap(b.data)))
-	if err := b.memory.hold(size-b.taken, b.taken); err != nil {
-		return err
-	}
-	b.taken = size
-	if int64(cap(b.data)) < size {
-		b.data = append(make([]byte, 0, size), b.data...)
-	}
-	return nil
 }
 
 func (c *call) tooLong() error {
@@ -128,7 +87,7 @@ func (c *call) cutOff(err error) error {
 }
 
 // decoded is the body without its compression. done ends what that takes.
-func (c *call) decoded(b *body) (from io.Reader, done func(), err error) {
+func (c *call) decoded() (from io.Reader, done func(), err error) {
 	nothing := func() {}
 	header := c.r.Header["Content-Encoding"]
 	if len(header) == 0 {
@@ -138,21 +97,24 @@ func (c *call) decoded(b *body) (from io.Reader, done func(), err error) {
 	case "", "identity":
 		return c.r.Body, nothing, nil
 	case "gzip", "x-gzip":
+		if err := c.bodies.Hold(gzipReader); err != nil {
+			return nil, nil, err
+		}
+		c.readBy(time.Now().Add(quiet)) // its header is read here
 		z, err := gzip.NewReader(c.r.Body)
 		if err != nil {
 			return nil, nil, c.cutOff(err)
 		}
 		return z, nothing, nil
 	case "zstd":
-		if err := b.memory.hold(zstdWindow, 0); err != nil {
+		if err := c.bodies.Hold(zstdWindow); err != nil {
 			return nil, nil, err
 		}
 		z, err := zstd.NewReader(c.r.Body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(zstdWindow))
 		if err != nil {
-			b.memory.give(zstdWindow)
 			return nil, nil, c.cutOff(err)
 		}
-		return z, func() { z.Close(); b.memory.give(zstdWindow) }, nil
+		return z, func() { z.Close(); c.bodies.give(zstdWindow) }, nil
 	default:
 		c.w.Header().Set("Accept-Encoding", "gzip, zstd")
 		return nil, nil, problem("media-type", "the body is compressed as %.40q: send it as gzip or zstd, or as it is", coding)

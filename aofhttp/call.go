@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/account"
 )
 
 // call is one request on its way.
@@ -23,11 +24,12 @@ type call struct {
 	name    string // of the stream in the path
 	seq     aof.Seq
 	query   url.Values
-	status  int    // of the answer, 0 as long as there is none
-	timed   bool   // the client was given a time to take the answer in
-	endless bool   // it lasts as long as the client wants, or as what was asked for takes
-	leave   func() // gives its part of the token's share back; nil if it has none
-	failed  error  // what the last line of an answer says that had begun well
+	status  int   // of the answer, 0 as long as there is none
+	timed   bool  // the client was given a time to take the answer in
+	endless bool  // it lasts as long as the client wants, or as what was asked for takes
+	failed  error // what the last line of an answer says that had begun well
+
+	bodies, answers holding // given back when the request ends
 }
 
 // prepare finds out what is asked for, by whom, and whether that one may.
@@ -92,7 +94,10 @@ func (caller *Caller) may(right Right, stream string) error {
 }
 
 // stream is the stream that the path names.
-func (c *call) stream() (*aof.Stream, error) { return c.h.store.Stream(c.r.Context(), c.name) }
+func (c *call) stream() (*aof.Stream, error) { return c.h.store.Stream(c.counted(), c.name) }
+
+// counted is the context to open streams and readers with: large records that these read count as the answer.
+func (c *call) counted() context.Context { return account.With(c.ctx(), &c.answers) }
 
 // label names the route in logs and metrics.
 func (c *call) label() string {
@@ -133,7 +138,12 @@ func (c *call) answer(status int, v any) error {
 		return err
 	}
 	if status == http.StatusOK {
-		return c.sendPage(typeJSON, append(b, '\n'))
+		if len(b) > chunkBytes { // which the report of a change never is
+			if err := c.answers.Hold(int64(len(b))); err != nil {
+				return err
+			}
+		}
+		return c.sendPage(typeJSON, &text{buffer: buffer{data: append(b, '\n')}})
 	}
 	return c.send(status, typeJSON, append(b, '\n'))
 }

@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/aof2/aof/internal/account"
 )
 
 // Command is a command line of aof that runs where the store is open, and not where it was typed. Its input is what the command reads:
@@ -38,13 +40,12 @@ type Command struct {
 	// Rest says how far the command had come when the server ended that ran it before: what Kept was told.
 	Rest string
 
-	// Hold takes memory for what the command has read and not handed on yet, or gives some back where bytes is negative. It refuses what would be
-	// too much for all requests together; the command ends then. nil where the server does not count.
+	// Hold takes memory for what the command has read and not handed on yet, or gives some back where bytes is negative. Where there is too
+	// little, a command that holds none waits. Another one is refused, and ends then. nil where the server does not count.
 	Hold func(bytes int64) error
 	// Follow takes a place among those who wait for new records, or says that there is none. leave gives it back. nil where there are no places.
 	Follow func() (leave func(), err error)
 
-	ended  func() // called when it has ended, before that is told; nil for the owner
 	sender Caller // for the log, the owner too
 	from   string
 }
@@ -70,6 +71,7 @@ const (
 
 	frameHead = 5
 	frameMost = 64 << 10
+	askMost   = 16 * frameMost // of the frames that are not cut to frameMost
 )
 
 type commandAsk struct {
@@ -132,14 +134,14 @@ func (w frameWriter) Write(b []byte) (n int, err error) {
 	return n, nil
 }
 
-// readFrame reads one frame. Its data is good until the next one is read.
-func readFrame(r io.Reader, buffer *[]byte) (kind byte, data []byte, err error) {
+// readFrame reads one frame of at most so many bytes. Its data is good until the next one is read.
+func readFrame(r io.Reader, buffer *[]byte, most uint32) (kind byte, data []byte, err error) {
 	var head [frameHead]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return 0, nil, err
 	}
 	length := binary.BigEndian.Uint32(head[1:])
-	if length > 16*frameMost {
+	if length > most {
 		return 0, nil, fmt.Errorf("a frame of %d bytes", length)
 	}
 	if int(length) > cap(*buffer) {
@@ -161,21 +163,17 @@ func (c *call) command() error {
 	cmd := &Command{Ending: c.h.drained, sender: c.caller, from: c.from()}
 	var rights *granted
 	if !c.isOwner() {
-		held := &holding{of: c.h.memory}
-		defer held.free()
-		cmd.Hold, cmd.Follow, cmd.ended = held.hold, c.live, held.free
+		cmd.Follow = c.live
 		rights = &granted{may: c.caller.May, rights: map[asked]bool{}}
 		caller := c.caller
 		caller.May = rights.ask
 		cmd.Caller = &caller
 	}
 	in := bufio.NewReader(c.r.Body)
-	var buffer []byte
 	c.readBy(time.Now().Add(quiet))
-	kind, data, err := readFrame(in, &buffer)
-	var ask commandAsk
-	if err != nil || kind != frameCommand || json.Unmarshal(data, &ask) != nil {
-		return problem("invalid", "the request does not begin with a command")
+	ask, err := c.askCommand(in)
+	if err != nil {
+		return err
 	}
 	cmd.Args, cmd.Dir, cmd.Zone, cmd.Rest = ask.Args, ask.Dir, ask.Zone, ask.Rest
 	f := &frames{w: flushing{c.w, http.NewResponseController(c.w)}}
@@ -186,20 +184,56 @@ func (c *call) command() error {
 	c.writeBy(time.Time{}) // whoever reads what it prints may take any time
 	c.head(http.StatusOK, "application/octet-stream")
 	f.flush()
-	if kind, _, err = readFrame(in, &buffer); err != nil || kind != frameGo {
+	if kind, _, err := readFrame(in, new([]byte), 0); err != nil || kind != frameGo {
 		return nil // whoever asked has gone
 	}
 	c.readBy(time.Time{}) // what it reads may take any time
-	c.run(cmd, in, &buffer, f, rights)
+	c.run(cmd, in, f, rights)
 	return nil
 }
 
+// askCommand reads the first frame. A long one counts, with the words that are made of it.
+func (c *call) askCommand(in *bufio.Reader) (ask commandAsk, err error) {
+	const short, words = 4 << 10, 16
+	if head, err := in.Peek(frameHead); err == nil {
+		if length := int64(binary.BigEndian.Uint32(head[1:])); length > short && length <= askMost {
+			if err := c.bodies.Hold(words * length); err != nil {
+				return ask, err
+			}
+		}
+	}
+	kind, data, err := readFrame(in, new([]byte), askMost)
+	if err != nil || kind != frameCommand || json.Unmarshal(data, &ask) != nil {
+		return ask, problem("invalid", "the request does not begin with a command")
+	}
+	return ask, nil
+}
+
+// viewBytes is what a verb counts as that looks at the store by itself, as all may but append and cat.
+const viewBytes = 8 << 20
+
+// runCounted runs the command of a caller, and counts its memory.
+func (c *call) runCounted(ctx context.Context, cmd *Command) (code int) {
+	defer c.h.memory.release(c) // before whoever asked knows of the end, and asks for more
+	cmd.Hold = func(bytes int64) error { return c.bodies.await(ctx, bytes) }
+	if len(cmd.Args) == 0 || cmd.Args[0] != "append" && cmd.Args[0] != "cat" {
+		if err := c.answers.await(ctx, min(viewBytes, c.h.memory.whole/8)); err != nil {
+			fmt.Fprintf(cmd.Err, "aof: the command ended while it waited for its turn, and nothing has happened: %v\n", context.Cause(ctx))
+			return exitUnavailable
+		}
+	}
+	return c.h.o.Command(account.With(ctx, &c.answers), cmd)
+}
+
+// exitUnavailable is the exit code of the command aof that says so.
+const exitUnavailable = 4
+
 // run runs a command that has all it needs.
-func (c *call) run(cmd *Command, in io.Reader, buffer *[]byte, f *frames, rights *granted) {
+func (c *call) run(cmd *Command, in io.Reader, f *frames, rights *granted) {
 	ctx, interrupt := context.WithCancelCause(c.ctx())
 	ins := newInputs()
 	var wait sync.WaitGroup
-	wait.Go(func() { ins.take(in, buffer, interrupt) })
+	wait.Go(func() { ins.take(in, interrupt) })
 	if rights != nil {
 		wait.Go(func() { c.watch(ctx, rights, interrupt) })
 	}
@@ -212,10 +246,11 @@ func (c *call) run(cmd *Command, in io.Reader, buffer *[]byte, f *frames, rights
 	}()
 	cmd.Input, cmd.Out, cmd.Err = ins.next, f.writer(frameOut), f.writer(frameErr)
 	cmd.News = func(text string) { _ = f.send(frameNews, []byte(text)) }
-	code := c.h.o.Command(ctx, cmd)
-	if cmd.ended != nil { // before whoever asked knows it, and asks for more
-		cmd.ended()
+	run := c.runCounted
+	if c.isOwner() {
+		run = c.h.o.Command
 	}
+	code := run(ctx, cmd)
 	_ = f.send(frameExit, []byte{byte(code)}) // whoever asked may have gone
 }
 
@@ -265,7 +300,7 @@ func (ins *inputs) close() {
 }
 
 // take reads frames until there are no more. It holds nothing while it waits for one.
-func (ins *inputs) take(in io.Reader, buffer *[]byte, interrupt func(error)) {
+func (ins *inputs) take(in io.Reader, interrupt func(error)) {
 	complete := false
 	defer func() {
 		if !complete {
@@ -274,8 +309,7 @@ func (ins *inputs) take(in io.Reader, buffer *[]byte, interrupt func(error)) {
 	}()
 	var to *io.PipeWriter
 	for {
-		*buffer = nil
-		kind, data, err := readFrame(in, buffer)
+		kind, data, err := readFrame(in, new([]byte), frameMost)
 		switch {
 		case err != nil:
 			if to != nil {

@@ -66,11 +66,11 @@ func TestAFileThatNeverCameIsNotEmpty(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		ins, buffer := newInputs(), []byte(nil)
+		ins := newInputs()
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			ins.take(&sent, &buffer, func(error) {})
+			ins.take(&sent, func(error) {})
 		}()
 		first, err := ins.next()
 		if err != nil {

@@ -188,7 +188,7 @@ type onlyReader struct{ io.Reader }
 func (cmd *Command) follow(in io.Reader) (code int, err error) {
 	buffer := make([]byte, 0, frameMost)
 	for {
-		kind, data, err := readFrame(in, &buffer)
+		kind, data, err := readFrame(in, &buffer, askMost)
 		if err != nil {
 			return 0, &LostError{Err: err}
 		}

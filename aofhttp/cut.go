@@ -23,7 +23,7 @@ const (
 
 // records is what a body is cut into.
 type records struct {
-	body    *body
+	body    *buffer
 	most    int // a batch has no more
 	entries []aof.Entry
 }
@@ -50,7 +50,7 @@ func (rs *records) add(e aof.Entry) error {
 // grow makes room for more records. The entries of very short ones take many times as much as their data, so they count too.
 func (rs *records) grow(more int) error {
 	more = min(more, rs.most-len(rs.entries))
-	if err := rs.body.hold(int64(more) * entryBytes); err != nil {
+	if err := rs.body.in.Hold(int64(more) * entryBytes); err != nil {
 		return err
 	}
 	rs.entries = append(make([]aof.Entry, 0, len(rs.entries)+more), rs.entries...)
@@ -125,7 +125,7 @@ var newline = []byte{'\n'}
 // cutArray makes a record of each value in an array, as it was written.
 func cutArray(rs *records) error {
 	body := rs.body.data
-	if err := rs.body.hold(int64(len(body))); err != nil { // the decoder holds the longest value twice
+	if err := rs.body.in.Hold(int64(len(body))); err != nil { // the decoder holds the longest value twice
 		return err
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))
@@ -185,7 +185,7 @@ func cutPrefixed(rs *records) error {
 // cutJSON reads records with times of their own, or with any bytes.
 func cutJSON(rs *records) error {
 	body := rs.body.data
-	if err := rs.body.hold(2 * int64(len(body))); err != nil { // the records are copies, and so is the decoder's buffer
+	if err := rs.body.in.Hold(2 * int64(len(body))); err != nil { // the records are copies, and so is the decoder's buffer
 		return err
 	}
 	if why := wire.BrokenText(body); why != "" {

@@ -47,7 +47,8 @@ type Options struct {
 	// eighth of what the process may take if that is less.
 	MaxBody int64
 	// MaxMemory limits the bytes of all bodies and answers that are held at the same time. Beyond it, requests are answered with 503.
-	// Answers get half of it at most: clients that take them slowly leave room for appends. 0 means DefaultMaxMemory.
+	// Answers get half of it at most: clients that take them slowly leave room for appends. One Caller, known by its name, gets half of what there
+	// is for each. 0 means DefaultMaxMemory.
 	MaxMemory int64
 	// MaxLive limits the requests that follow a stream or wait for its next record. 0 means DefaultMaxLive. Each may need a connection: so there are
 	// fewer if the process may have few files open (`ulimit -n`), about a third of them, or little memory. Where more want to follow, those
@@ -77,7 +78,6 @@ type Handler struct {
 	o        Options
 	memory   *allowance
 	seats    seats
-	shares   *shares
 	fewFiles bool // and so fewer places than Options.MaxLive
 	drained  chan struct{}
 	drain    func()
@@ -123,7 +123,8 @@ func New(store *aof.Store, o Options) (*Handler, error) {
 		}
 		o.Origins[i] = strings.ToLower(origin) // as browsers send it
 	}
-	h := &Handler{store: store, o: o, memory: &allowance{whole: o.MaxMemory, alone: max(o.MaxMemory, memoryLimit()/4)}, drained: make(chan struct{}), api: describeAPI, life: rand.Text(), began: time.Now(), refused: newRefused(), shares: newShares(), fewFiles: o.MaxLive < wanted}
+	memory := &allowance{whole: o.MaxMemory, alone: max(o.MaxMemory, memoryLimit()/4), requests: mostRequests(o.MaxLive), shares: map[string]*share{}}
+	h := &Handler{store: store, o: o, memory: memory, drained: make(chan struct{}), api: describeAPI, life: rand.Text(), began: time.Now(), refused: newRefused(), fewFiles: o.MaxLive < wanted}
 	if o.History != nil {
 		h.watch, h.events, h.streamed = o.History.watch, o.History.events, o.History.streams
 	} else {

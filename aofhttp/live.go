@@ -33,9 +33,6 @@ func (c *call) seat(takesTurns bool, turn time.Duration) (*seat, error) {
 		return nil, problem("closing", "the server is being stopped: ask again from the cursor")
 	}
 	if s := c.h.seats.take(c.h.o.MaxLive, takesTurns, turn); s != nil {
-		if c.leave != nil {
-			c.leave()
-		}
 		return s, nil
 	}
 	return nil, c.h.crowded("no more may")
@@ -78,11 +75,11 @@ func (c *call) begin(ask *readAsk, first spot) *flow {
 
 // write sends what has gathered. A client that takes nothing for too long is given up: its cursor stays good.
 func (f *flow) write() error {
-	if len(f.out) == 0 {
+	if len(f.data) == 0 {
 		return nil
 	}
-	_, err := delivery{f.c}.Write(f.out)
-	f.out = f.out[:0]
+	err := f.writeTo(delivery{f.c})
+	f.data, f.large = f.data[:0], nil
 	return err
 }
 
@@ -90,8 +87,8 @@ func (f *flow) flush() error {
 	if err := f.write(); err != nil {
 		return err
 	}
-	if cap(f.out) > 0 {
-		f.out = nil // whoever waits holds no buffer
+	if cap(f.data) > 0 {
+		f.data = nil // whoever waits holds no buffer
 	}
 	err := http.NewResponseController(f.c.w).Flush()
 	if f.stop == nil && errors.Is(err, http.ErrNotSupported) {
@@ -106,22 +103,19 @@ func (f *flow) add(rec *aof.Record, behind spot) (more bool, err error) {
 		return false, nil
 	}
 	length := f.length(rec)
-	if length > chunkBytes {
-		leave, err := f.c.hold(len(rec.Data) + length) // with the window that it lies in
-		if err != nil {
-			return false, f.end(err)
+	large := length > chunkBytes
+	if large {
+		length = besides
+	}
+	if large || len(f.data)+length >= chunkBytes { // something may be sent
+		if err := f.c.due(); err != nil {
+			return false, err
 		}
-		defer leave()
 	}
 	f.at = behind
-	f.out = slices.Grow(f.out, max(length, chunkBytes-len(f.out)))
-	if f.print(rec, &f.at, 0); len(f.out) >= chunkBytes || length > chunkBytes { // whose memory is held for as long as this takes
-		if err = f.c.due(); err == nil {
-			err = f.write()
-		}
-	}
-	if len(f.out) == 0 && cap(f.out) > 4*chunkBytes {
-		f.out = nil
+	f.data = slices.Grow(f.data, max(length, chunkBytes-len(f.data)))
+	if f.print(rec, &f.at, 0, large); len(f.data) >= chunkBytes || large {
+		err = f.write()
 	}
 	return f.limit == 0 || f.records < f.limit, err
 }
@@ -141,7 +135,7 @@ func (f *flow) end(err error) error {
 	f.ended = true
 	if err == nil || errors.Is(err, io.EOF) {
 		if f.form == formItems {
-			f.out = wire.AppendItem(f.out, wire.ItemEnd, nil)
+			f.data = wire.AppendItem(f.data, wire.ItemEnd, nil)
 		}
 		return f.flush()
 	}
@@ -159,15 +153,15 @@ func (f *flow) end(err error) error {
 		_ = f.flush() // what came before is whole
 		panic(http.ErrAbortHandler)
 	case formItems:
-		f.out = wire.AppendItem(f.out, wire.ItemProblem, problemJSON(&p))
+		f.data = wire.AppendItem(f.data, wire.ItemProblem, problemJSON(&p))
 	case formEvents:
-		f.out = append(f.out, "event: problem\ndata: "...)
-		f.out = append(append(f.out, problemJSON(&p)...), '\n')
+		f.data = append(f.data, "event: problem\ndata: "...)
+		f.data = append(append(f.data, problemJSON(&p)...), '\n')
 	default:
-		f.out = append(f.out, `{"problem":`...)
-		f.out = append(f.out, problemJSON(&p)...)
-		f.out[len(f.out)-1] = '}'
-		f.out = append(f.out, '\n')
+		f.data = append(f.data, `{"problem":`...)
+		f.data = append(f.data, problemJSON(&p)...)
+		f.data[len(f.data)-1] = '}'
+		f.data = append(f.data, '\n')
 	}
 	return f.flush()
 }
@@ -243,13 +237,13 @@ func (c *call) follow(from shelf, ask *readAsk) error {
 		return nil
 	}
 	if ask.form == formEvents && f.at.isKnown() { // a client that is cut off before the first record comes back to this place. Some take no id without data
-		f.out = append(append(append(f.out, "id: "...), f.at.String()...), "\nevent: begin\ndata:\n\n"...)
+		f.data = append(append(append(f.data, "id: "...), f.at.String()...), "\nevent: begin\ndata:\n\n"...)
 	}
 	err = f.follow(c.ctx(), r)
 	turn := errors.Is(err, errTurn)
 	if c.h.Draining() && c.ctx().Err() == nil || turn && ask.form == formEvents {
 		if ask.form == formEvents {
-			f.out = append(f.out, "retry: 1000\n\n"...)
+			f.data = append(f.data, "retry: 1000\n\n"...)
 		}
 		err = errDrained
 	} else if turn {
@@ -288,7 +282,7 @@ func (f *flow) wait(ctx context.Context, block *aof.WouldBlockError, tick *time.
 	ready := block.Ready()
 	if block.Kind == aof.BlockTail {
 		if f.form == formItems {
-			f.out = wire.AppendItem(f.out, wire.ItemTail, nil)
+			f.data = wire.AppendItem(f.data, wire.ItemTail, nil)
 		}
 		if err := f.flush(); err != nil {
 			return err
@@ -321,11 +315,11 @@ func (f *flow) wait(ctx context.Context, block *aof.WouldBlockError, tick *time.
 			case formRecords:
 				continue // nothing can stand between its records
 			case formItems:
-				f.out = wire.AppendItem(f.out, wire.ItemBeat, nil)
+				f.data = wire.AppendItem(f.data, wire.ItemBeat, nil)
 			case formEvents:
-				f.out = append(f.out, ":\n"...)
+				f.data = append(f.data, ":\n"...)
 			default:
-				f.out = append(f.out, '\n')
+				f.data = append(f.data, '\n')
 			}
 			if err := f.flush(); err != nil {
 				return err

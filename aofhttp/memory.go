@@ -1,96 +1,172 @@
 package aofhttp
 
 import (
+	"context"
 	"os"
 	"runtime/debug"
 	"sync"
 
 	"github.com/aof2/aof/internal/cgroup"
+	"github.com/aof2/aof/internal/mark"
 )
 
-// allowance is memory that is shared by all requests. Whoever finds none left is refused, and does not wait: those who have some may
-// be waiting for slow clients.
+// use is what memory is held for.
+type use uint8
+
+const (
+	forBodies  use = iota // what requests have brought and commands have read, and what is made of it
+	forAnswers            // what is sent, and the large records that are read for it
+	uses
+)
+
+// allowance is the memory that all requests share, and how many requests each caller may have.
 //
-// Answers are held for as long as their clients take. So they get half of it at most, and bodies always get the other half. The only body that
-// is held, and the only answer, may take more, or one that needs more would be refused for ever: the body up to a quarter of what the process
-// may take, and an answer is never larger than a record or a page. What commands read and have not handed on counts as a body.
+// Answers are held for as long as their clients take. So they get half of it at most, and bodies always get the other half. One caller gets half of
+// what there is for each use. A request that needs more than that would be refused for ever: so one body and one answer at a time are outsized, and
+// count for their callers alone.
+//
+// Whoever holds memory and finds no more is refused, or two would wait for each other. Whoever holds none may wait.
 type allowance struct {
-	whole int64
-	alone int64 // for one body, and what is made of it
+	whole    int64
+	alone    int64 // what the caller of an outsized request has at most for that use
+	requests int   // of one caller
 
-	mu      sync.Mutex
-	bodies  int64 // what requests have brought, and what is made of it
-	answers int64
+	freed mark.Mark // advanced when memory is given back
+
+	mu       sync.Mutex
+	frees    uint64
+	shares   map[string]*share // by the name of the caller, while that has requests
+	held     [uses]int64       // without what is outsized
+	outsized [uses]*holding
 }
 
-// take takes more for the body of a request that has some already.
-func (a *allowance) take(more, has int64) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.bodies != has && a.bodies+more > a.whole/2 && a.bodies+a.answers+more > a.whole {
-		return false
-	}
-	a.bodies += more
-	return true
-}
-
-// hold takes more for a body that has some, or says why not.
-func (a *allowance) hold(more, has int64) error {
-	if has+more > a.alone {
-		return limited(a.alone, "for one request, the server has %d bytes of memory, and short records take many times their size: send them in several", a.alone)
-	}
-	if !a.take(more, has) {
-		return problem("busy", "the server is receiving as much as it can hold; nothing of this was appended")
-	}
-	return nil
-}
-
-func (a *allowance) give(bytes int64) {
-	a.mu.Lock()
-	a.bodies -= bytes
-	a.mu.Unlock()
-}
-
-// takeAnswer is take for an answer.
-func (a *allowance) takeAnswer(more, has int64) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.answers != has && (a.answers+more > a.whole/2 || a.bodies+a.answers+more > a.whole) {
-		return false
-	}
-	a.answers += more
-	return true
-}
-
-func (a *allowance) giveAnswer(bytes int64) {
-	a.mu.Lock()
-	a.answers -= bytes
-	a.mu.Unlock()
-}
-
-// holding is what one command has taken of it.
+// holding is what one request has for one use. It is an account.Account.
 type holding struct {
 	of    *allowance
-	mu    sync.Mutex
+	share *share
+	use   use
+
+	// Under the mutex of the allowance:
 	taken int64
+	ended bool
 }
 
-// hold is Command.Hold.
-func (h *holding) hold(bytes int64) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+// Hold takes memory, or gives some back where bytes is negative. It never waits.
+func (h *holding) Hold(bytes int64) error {
+	a := h.of
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if h.ended { // a read from the bucket may outlast its request
+		return context.Canceled
+	}
 	if bytes > 0 {
-		if err := h.of.hold(bytes, h.taken); err != nil {
+		if err := h.admitLocked(bytes); err != nil {
 			return err
 		}
-	} else {
-		h.of.give(-bytes)
 	}
-	h.taken += bytes
+	h.addLocked(bytes)
 	return nil
 }
 
-func (h *holding) free() { _ = h.hold(-h.taken) } // to give back is never refused
+// admitLocked says why there is no more. It makes the request the outsized one if that helps.
+func (h *holding) admitLocked(more int64) error {
+	a := h.of
+	all := a.held[forBodies] + a.held[forAnswers]
+	inHalf, inWhole := a.held[h.use]+more <= a.whole/2, all+more <= a.whole
+	fits, share := inHalf || inWhole, a.whole/2
+	if h.use == forAnswers {
+		fits, share = inHalf && inWhole, a.whole/4
+	}
+	own, callers := h.taken+more, h.share.held[h.use]+more
+	switch outsized := a.outsized[h.use]; {
+	case own > a.alone:
+		return limited(a.alone, tooMuch[h.use], a.alone)
+	case outsized == h:
+		fits = callers <= a.alone
+	case fits && callers <= share:
+	case outsized == nil && callers <= a.alone && (own == callers || own > share/2):
+		a.outsized[h.use], fits = h, true
+		a.held[h.use] -= h.taken
+	default:
+		fits = fits && own == callers
+	}
+	if !fits {
+		return problem("busy", "%s", noRoom[h.use])
+	}
+	return nil
+}
+
+var (
+	tooMuch = [uses]string{
+		forBodies:  "for one request, the server has %d bytes of memory, and short records take many times their size: send them in several",
+		forAnswers: "for one request, the server has %d bytes of memory, and it holds the next record of each stream that is read: read fewer at once",
+	}
+	noRoom = [uses]string{
+		forBodies:  "the server is receiving as much as it can hold for this caller; nothing of this was appended",
+		forAnswers: "the server is sending as much as it can hold for this caller",
+	}
+)
+
+func (h *holding) addLocked(bytes int64) {
+	a := h.of
+	h.taken += bytes
+	h.share.held[h.use] += bytes
+	if a.outsized[h.use] != h {
+		a.held[h.use] += bytes
+	} else if h.taken == 0 {
+		a.outsized[h.use] = nil
+	}
+	if bytes < 0 {
+		a.frees++
+		a.freed.Advance(a.frees)
+	}
+}
+
+// await is Hold that waits for memory if the request holds none. Of each caller one looks for it, and the others wait behind that one.
+func (h *holding) await(ctx context.Context, bytes int64) error {
+	if taken, _ := h.state(); taken > 0 || bytes <= 0 {
+		return h.Hold(bytes)
+	}
+	select {
+	case h.share.turn[h.use] <- struct{}{}:
+		defer func() { <-h.share.turn[h.use] }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	for {
+		_, frees := h.state()
+		if err := h.Hold(bytes); err == nil || ProblemOf(err).Kind != "busy" {
+			return err
+		}
+		select {
+		case <-h.of.freed.Reached(frees + 1):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// isScarce reports whether the caller has half of its share for answers. What can do without more leaves the rest to the caller's other requests.
+func (h *holding) isScarce() bool {
+	h.of.mu.Lock()
+	defer h.of.mu.Unlock()
+	return h.share.held[forAnswers] > h.of.whole/8
+}
+
+func (h *holding) state() (taken int64, frees uint64) {
+	h.of.mu.Lock()
+	defer h.of.mu.Unlock()
+	return h.taken, h.of.frees
+}
+
+// give gives memory back.
+func (h *holding) give(bytes int64) { _ = h.Hold(-bytes) } // which is never refused
+
+// endLocked gives all back that the request holds.
+func (h *holding) endLocked() {
+	h.addLocked(-h.taken)
+	h.ended = true
+}
 
 // memoryLimit is what the process may take: the limit of the Go runtime, or that of the control group.
 func memoryLimit() int64 { return min(debug.SetMemoryLimit(-1), cgroup.MemoryLimit(os.DirFS("/"))) }

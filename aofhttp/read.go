@@ -2,7 +2,6 @@ package aofhttp
 
 import (
 	"compress/gzip"
-	"encoding/binary"
 	"errors"
 	"io"
 	"net/http"
@@ -79,23 +78,21 @@ func (c *call) page(from shelf, ask *readAsk) error {
 	if p.limit == 0 {
 		p.limit = pageRecords
 	}
-	buffer := buffers.Get().(*[]byte)
-	p.out, p.memory = (*buffer)[:0], c.h.memory
-	defer func() {
-		p.memory.giveAnswer(p.taken)
-		if cap(p.out) <= pooled {
-			*buffer = p.out[:0]
-			buffers.Put(buffer)
-		}
-	}()
+	p.in = &c.answers
+	defer p.keep()
+	defer p.leave()
 	cursor, err := c.fillPage(from, ask, p)
 	if err == nil && p.records == 0 && ask.wait > 0 {
+		p.leave()
 		if err = c.await(from, ask, cursor); err == nil {
 			cursor, err = c.fillPage(from, ask, p)
 		}
 	}
 	if err != nil && p.records == 0 {
 		return err
+	}
+	if p.large == nil {
+		p.leave()
 	}
 	h := c.w.Header()
 	h.Set("Aof-Cursor", cursor.String())
@@ -110,10 +107,10 @@ func (c *call) page(from shelf, ask *readAsk) error {
 		h.Set("Aof-First-Seq", strconv.FormatUint(uint64(p.first), 10))
 	}
 	if ask.form == formItems {
-		p.out = wire.AppendItem(p.out, wire.ItemEnd, nil)
+		p.data = wire.AppendItem(p.data, wire.ItemEnd, nil)
 	}
 	h.Set("Content-Disposition", "attachment")
-	return c.sendPage(ask.form.contentType(), p.out)
+	return c.sendPage(ask.form.contentType(), &p.text)
 }
 
 // fillPage reads what is there, and returns where to go on.
@@ -122,7 +119,7 @@ func (c *call) fillPage(from shelf, ask *readAsk, p *printer) (spot, error) {
 	if err != nil {
 		return spot{}, err
 	}
-	defer r.leave()
+	p.from = r
 	behind := r.spot() // the last record that was looked at
 	for seen := 0; p.records < p.limit; {
 		rec, err := r.Next(c.ctx())
@@ -143,17 +140,25 @@ func (c *call) fillPage(from shelf, ask *readAsk, p *printer) (spot, error) {
 		}
 		whole := len(rec.Data)
 		rec.Data = shortened(rec.Data, ask.cut)
-		if seen += whole; p.records > 0 && (len(p.out)+len(rec.Data) > pageBytes || seen > pageReads) {
+		if seen += whole; p.records > 0 && (len(p.data)+len(rec.Data) > pageBytes || seen > pageReads) {
 			return behind, nil
 		}
-		switch ok := p.room(&rec); {
-		case !ok && p.records == 0:
-			return behind, problem("busy", "the server is sending as much as it can hold")
-		case !ok:
+		length := p.length(&rec)
+		large := length > pageBytes
+		if large {
+			length = besides
+		}
+		need := len(p.data) + length + aof.MaxStreamName*wire.MostEscaped
+		if p.records > 0 && need > cap(p.data) && p.in.isScarce() {
 			return behind, nil
+		}
+		if err := p.grow(need); err != nil {
+			return behind, err // which ends a page that has records
 		}
 		behind = r.spot()
-		p.print(&rec, &behind, whole)
+		if p.print(&rec, &behind, whole, large); large {
+			return behind, nil
+		}
 	}
 	return r.spot(), nil
 }
@@ -192,24 +197,47 @@ func (c *call) await(from shelf, ask *readAsk, at spot) error {
 	}
 }
 
-// sendPage sends a page, compressed if that was asked for and is worth it.
-func (c *call) sendPage(contentType string, body []byte) error {
-	c.w.Header()["Vary"] = []string{"Accept, Accept-Encoding"}
-	if len(body) < 1<<10 || !accepts(c.r.Header.Get("Accept-Encoding"), "gzip") {
-		return c.send(http.StatusOK, contentType, body)
+// zipperBytes is what a gzip.Writer takes.
+const zipperBytes = 1 << 20
+
+// sendPage sends a page, compressed if that was asked for, is worth it, and there is memory for it.
+func (c *call) sendPage(contentType string, t *text) error {
+	h := c.w.Header()
+	h["Vary"] = []string{"Accept, Accept-Encoding"}
+	zips := len(t.data)+len(t.large) >= 1<<10 && accepts(c.r.Header.Get("Accept-Encoding"), "gzip") && c.answers.Hold(zipperBytes) == nil
+	switch {
+	case zips:
+		h.Set("Content-Encoding", "gzip")
+	case t.large == nil:
+		return c.send(http.StatusOK, contentType, t.data)
+	default:
+		var length counter
+		_ = t.writeTo(&length) // which takes everything
+		h.Set("Content-Length", strconv.FormatInt(int64(length), 10))
 	}
-	c.w.Header().Set("Content-Encoding", "gzip")
 	c.head(http.StatusOK, contentType)
 	if c.r.Method == http.MethodHead {
 		return nil
 	}
+	if !zips {
+		_ = t.writeTo(delivery{c}) // the client may have gone, and can ask for the page again
+		return nil
+	}
 	z := zippers.Get().(*gzip.Writer)
 	defer zippers.Put(z)
-	z.Reset(delivery{c})
-	if _, err := z.Write(body); err == nil { // the client may have gone, and can ask for the page again
+	if z.Reset(delivery{c}); t.writeTo(z) == nil {
 		_ = z.Close()
 	}
 	return nil
+}
+
+// counter counts what is written to it.
+type counter int64
+
+// Write implements io.Writer.
+func (n *counter) Write(b []byte) (int, error) {
+	*n += counter(len(b))
+	return len(b), nil
 }
 
 var zippers = sync.Pool{New: func() any { return gzip.NewWriter(nil) }}
@@ -246,11 +274,6 @@ func (c *call) record() error {
 	if err != nil {
 		return err
 	}
-	leave, err := c.hold(2 * len(rec.Data)) // with the window that it lies in
-	if err != nil {
-		return err
-	}
-	defer leave()
 	h := c.w.Header()
 	h.Set("Aof-Time", rec.Time.UTC().Format(time.RFC3339Nano))
 	if !rec.EventTime.IsZero() {
@@ -259,94 +282,6 @@ func (c *call) record() error {
 	h.Set("Aof-Cursor", r.Cursor().String())
 	h.Set("Content-Disposition", "attachment")
 	return c.send(http.StatusOK, "application/octet-stream", rec.Data)
-}
-
-// hold takes memory for a record that is being sent.
-func (c *call) hold(bytes int) (leave func(), err error) {
-	if !c.h.memory.takeAnswer(int64(bytes), 0) {
-		return nil, problem("busy", "the server is sending as much as it can hold")
-	}
-	return func() { c.h.memory.giveAnswer(int64(bytes)) }, nil
-}
-
-// printer writes records in one of the forms.
-type printer struct {
-	form    form
-	until   time.Time
-	limit   uint64 // 0 is none
-	out     []byte
-	memory  *allowance
-	taken   int64 // of it: what out has room for
-	records uint64
-	first   aof.Seq
-}
-
-// besides is how much of a record is written at most beside its data, and behind the last one.
-const besides = 512
-
-// length is how much print writes of a record at most.
-func (p *printer) length(r *aof.Record) int {
-	if p.form == formRecords || p.form == formItems {
-		return besides + len(r.Data)
-	}
-	if most := besides + wire.MostEscaped*len(r.Data); most <= chunkBytes {
-		return most // which is too little to count it exactly
-	}
-	return besides + wire.MostData(r.Data)
-}
-
-// room takes memory for another record, and makes room for it in what is to be sent.
-func (p *printer) room(r *aof.Record) bool {
-	need := len(p.out) + p.length(r)
-	if int64(need) <= p.taken {
-		return true
-	}
-	for _, size := range []int{max(cap(p.out), need+min(need, 1<<20)), need} { // room for further records, or else for this one
-		if more := int64(size) - p.taken; p.memory.takeAnswer(more, p.taken) {
-			p.taken += more
-			if size != cap(p.out) {
-				p.out = append(make([]byte, 0, size), p.out...)
-			}
-			return true
-		}
-	}
-	return false
-}
-
-// print appends a record to what is to be sent. Its data had so many bytes before it was shortened; 0 says that it was not.
-func (p *printer) print(r *aof.Record, behind *spot, whole int) {
-	if p.records == 0 {
-		p.first = r.Seq
-	}
-	p.records++
-	switch p.form {
-	case formRecords:
-		p.out = binary.BigEndian.AppendUint32(p.out, uint32(len(r.Data)))
-		p.out = append(p.out, r.Data...)
-	case formItems:
-		if behind.stream != "" {
-			p.out = wire.AppendItemStream(p.out, behind.among, behind.stream)
-		}
-		p.out = wire.AppendItemRecord(p.out, r, behind.cursor)
-	case formEvents:
-		text := behind.String()
-		p.out = append(append(p.out, "id: "...), text...)
-		p.out = append(p.out, "\ndata: "...)
-		p.out = append(p.line(r, behind, text), '\n')
-	default:
-		p.out = p.line(r, behind, behind.String())
-		if whole > len(r.Data) {
-			p.out = wire.AppendWhole(p.out, whole)
-		}
-	}
-}
-
-// line appends a record as a line of JSON.
-func (p *printer) line(r *aof.Record, behind *spot, cursor string) []byte {
-	if behind.stream != "" {
-		return wire.AppendNamed(p.out, behind.stream, behind.among.ID, r, cursor)
-	}
-	return wire.AppendRecord(p.out, 0, r, cursor)
 }
 
 // form is how records are written.

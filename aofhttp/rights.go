@@ -41,7 +41,7 @@ func (r Right) String() string {
 
 // Caller is who sent a request.
 type Caller struct {
-	Name string // for logs
+	Name string // for logs; callers of one name share the limits on requests and memory
 	// May reports whether the caller has a right. The stream is "" for the rights on the store.
 	May func(right Right, stream string) bool
 	// Hint, if set, is added to the answer when a right is missing.

@@ -39,7 +39,21 @@ func (s *search) passes(r *aof.Record) bool {
 	if own.Before(s.since) || !s.to.IsZero() && own.After(s.to) {
 		return true
 	}
-	return !bytes.Contains(r.Data, s.text) && !bytes.Contains(bytes.ToLower(r.Data), s.text)
+	return !bytes.Contains(r.Data, s.text) && !containsLower(r.Data, s.text)
+}
+
+// containsLower reports whether data in lower case has the text. It copies a piece at a time. The pieces overlap by more than the text can be.
+func containsLower(data, text []byte) bool {
+	const piece, overlap = 32 << 10, 2 * utf8.UTFMax * mostText
+	for {
+		if bytes.Contains(bytes.ToLower(shortened(data, piece+overlap)), text) {
+			return true
+		}
+		if len(data) <= piece+overlap {
+			return false
+		}
+		data = data[len(shortened(data, piece)):]
+	}
 }
 
 // isOver reports whether the search has taken long enough.

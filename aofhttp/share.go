@@ -2,18 +2,19 @@ package aofhttp
 
 import (
 	"math"
-	"sync"
+	"net/http"
 
 	"github.com/aof2/aof/internal/crowd"
 )
 
-// shares are the requests that each token has at the moment. One that had all there may be would keep out everybody else. Those that wait for new
-// records have places of their own: see seats.
-type shares struct {
-	most int
+// share is what one caller has of the allowance. One that had all requests or all memory would keep out everybody else.
+type share struct {
+	name string
+	turn [uses]chan struct{} // full while a request looks for memory
 
-	mu    sync.Mutex
-	taken map[string]int // by the name of the token
+	// Under the mutex of the allowance:
+	requests int
+	held     [uses]int64
 }
 
 // requestBytes is what a request takes while it waits, and its connection.
@@ -22,47 +23,70 @@ const requestBytes = 64 << 10
 // fitting is how many requests that wait have room in a quarter of what the process may take.
 func fitting() int { return int(min(memoryLimit()/4/requestBytes, math.MaxInt32)) }
 
-func newShares() *shares {
-	return &shares{most: min(crowd.Followers(), fitting()), taken: map[string]int{}}
+// mostRequests is how many one caller may have where so many may follow. It leaves connections for others.
+func mostRequests(followers int) int {
+	return min(followers+min(crowd.Others/5*4, fitting()/4), crowd.Connections()/8*7)
 }
 
-// weight is as how many requests one counts: a command takes several times as much.
-func (rt *route) weight() int {
-	if rt.talks {
-		return 4
-	}
-	return 1
-}
-
-// take lets a request begin. leave ends it.
-func (s *shares) take(token string, weight int) (leave func(), err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.taken[token]+weight > s.most && s.taken[token] > 0 {
-		p := problem("busy", "the token %q has %d requests at the same time, and others need some too", token, s.taken[token])
-		p.Limit = int64(s.most)
-		return nil, p
-	}
-	s.taken[token] += weight
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if s.taken[token] -= weight; s.taken[token] == 0 {
-			delete(s.taken, token)
+// weight is as how many requests one counts: a command takes several times as much, and so do long headers.
+func (rt *route) weight(r *http.Request) int {
+	const entry = 128 // what a line of the header takes beside its text
+	bytes := 4 * len(r.URL.RawQuery)
+	for name, values := range r.Header {
+		for _, value := range values {
+			bytes += entry + len(name) + len(value)
 		}
-	}, nil
+	}
+	weight := 1 + bytes/(requestBytes/4)
+	if rt.talks {
+		weight += 3
+	}
+	return weight
 }
 
-// shared serves a request within the share of its token.
-func (c *call) shared() error {
-	if len(c.r.Header["Authorization"]) == 0 || c.route.open || c.isOwner() {
-		return c.serve()
+// enter lets a request begin, and gives it holdings. Where it is not limited, the caller may have any number. leave has to follow.
+func (a *allowance) enter(c *call, weight int, limited bool) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s := a.shares[c.caller.Name]
+	if s == nil {
+		s = &share{name: c.caller.Name, turn: [uses]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
+		a.shares[s.name] = s
+	} else if limited && s.requests+weight > a.requests {
+		p := problem("busy", "%q has %d requests at the same time, and others need some too", s.name, s.requests)
+		p.Limit = int64(a.requests)
+		return p
 	}
-	leave, err := c.h.shares.take(c.caller.Name, c.route.weight())
-	if err != nil {
+	s.requests += weight
+	c.bodies, c.answers = holding{of: a, share: s, use: forBodies}, holding{of: a, share: s, use: forAnswers}
+	return nil
+}
+
+// release gives back all memory of a request, which gets none any more.
+func (a *allowance) release(c *call) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	c.bodies.endLocked()
+	c.answers.endLocked()
+}
+
+// leave ends a request that has entered.
+func (a *allowance) leave(c *call, weight int) {
+	a.release(c)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s := c.bodies.share
+	if s.requests -= weight; s.requests == 0 {
+		delete(a.shares, s.name)
+	}
+}
+
+// shared serves a request within the share of its caller.
+func (c *call) shared() error {
+	weight := c.route.weight(c.r)
+	if err := c.h.memory.enter(c, weight, !c.route.open && !c.isOwner()); err != nil {
 		return err
 	}
-	c.leave = sync.OnceFunc(leave)
-	defer c.leave()
+	defer c.h.memory.leave(c, weight)
 	return c.serve()
 }

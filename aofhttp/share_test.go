@@ -1,59 +1,158 @@
 package aofhttp
 
 import (
+	"context"
 	"errors"
+	"net/http/httptest"
+	"strings"
 	"testing"
+	"testing/synctest"
+
+	"github.com/aof2/aof/internal/crowd"
 )
 
-// One token never has all requests that there may be, whatever the others do.
-func TestATokenHasItsShareOfTheRequests(t *testing.T) {
-	s := &shares{most: 6, taken: map[string]int{}}
+func newAllowance() *allowance {
+	return &allowance{whole: 100, alone: 300, requests: 6, shares: map[string]*share{}}
+}
+
+func (a *allowance) entered(t *testing.T, caller string) *call {
+	t.Helper()
+	c := &call{caller: Caller{Name: caller}}
+	if err := a.enter(c, 1, false); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func kindOfRefusal(err error) string {
+	if err == nil {
+		return ""
+	}
+	return ProblemOf(err).Kind
+}
+
+// One caller never has all requests that there may be, whatever the others do.
+func TestACallerHasItsShareOfTheRequests(t *testing.T) {
+	a := newAllowance()
 	var leave []func()
-	take := func(token string, weight int, want error) {
+	enter := func(caller string, weight int, want string) {
 		t.Helper()
-		end, err := s.take(token, weight)
-		if err != nil && ProblemOf(err).Kind != "busy" || (err == nil) != (want == nil) {
-			t.Errorf("%s takes %d more: %v", token, weight, err)
+		c := &call{caller: Caller{Name: caller}}
+		err := a.enter(c, weight, true)
+		if kindOfRefusal(err) != want {
+			t.Errorf("%s takes %d more: %v", caller, weight, err)
 		}
 		if err == nil {
-			leave = append(leave, end)
+			leave = append(leave, func() { a.leave(c, weight) })
 		}
 	}
-	refused := errors.New("refused")
-	take("a", 4, nil)
-	take("a", 4, refused)
-	take("a", 1, nil)
-	take("a", 1, nil)
-	take("a", 1, refused)
-	take("b", 4, nil)
+	enter("a", 4, "")
+	enter("a", 4, "busy")
+	enter("a", 1, "")
+	enter("a", 1, "")
+	enter("a", 1, "busy")
+	enter("b", 4, "")
 	leave[0]()
-	take("a", 4, nil)
+	enter("a", 4, "")
 	for _, end := range leave[1:] {
 		end()
 	}
-	if len(s.taken) > 0 {
-		t.Errorf("%v are left", s.taken)
+	if len(a.shares) > 0 {
+		t.Errorf("%v are left", a.shares)
+	}
+	for _, followers := range []int{1, min(DefaultMaxLive, crowd.Followers())} {
+		if most := mostRequests(followers); most < followers || most >= min(followers+crowd.Others, crowd.Connections()) {
+			t.Errorf("one caller has %d requests where %d may follow", most, followers)
+		}
+	}
+	r := httptest.NewRequestWithContext(t.Context(), "GET", "/", nil)
+	plain := new(route).weight(r)
+	if r.Header.Set("Long", strings.Repeat("x", 60<<10)); plain != 1 || new(route).weight(r) < 3 {
+		t.Errorf("a request counts as %d, and as %d with a long header", plain, new(route).weight(r))
 	}
 }
 
-// What one request takes ends at a quarter of what the process may take; that it could never fit is no reason to try again.
-func TestTheOnlyBodyHasAnEnd(t *testing.T) {
-	a := &allowance{whole: 100, alone: 300}
-	for _, row := range []struct {
-		more, has int64
-		kind      string
-	}{{250, 0, ""}, {50, 250, ""}, {1, 300, "too-large"}, {60, 0, "busy"}, {301, 0, "too-large"}} {
-		err := a.hold(row.more, row.has)
-		if row.kind == "" && err != nil || row.kind != "" && (err == nil || ProblemOf(err).Kind != row.kind) {
-			t.Errorf("%d more than %d: %v", row.more, row.has, err)
+// In each row, requests take memory one after the other. They are named after their callers.
+func TestWhoGetsMemory(t *testing.T) {
+	type step struct {
+		request string
+		use     use
+		bytes   int64
+		refusal string
+	}
+	const b, a = forBodies, forAnswers
+	for name, steps := range map[string][]step{
+		"a caller has half of the bodies":  {{"x1", b, 20, ""}, {"x2", b, 20, ""}, {"x3", b, 20, "busy"}, {"y1", b, 25, ""}, {"y2", b, 25, ""}},
+		"and half of the answers":          {{"x1", a, 12, ""}, {"x2", a, 12, ""}, {"x3", a, 12, "busy"}, {"y1", a, 12, ""}, {"y2", a, 12, ""}, {"z1", a, 2, ""}, {"z2", a, 1, "busy"}},
+		"bodies keep their half":           {{"x1", a, 25, ""}, {"y1", a, 25, ""}, {"z1", a, 200, ""}, {"x2", b, 25, ""}, {"x3", b, 25, ""}, {"x4", b, 1, "busy"}},
+		"an outsized body has an end":      {{"x1", b, 250, ""}, {"x1", b, 50, ""}, {"x1", b, 1, "too-large"}, {"y1", b, 301, "too-large"}},
+		"so has an outsized answer":        {{"x1", a, 300, ""}, {"x1", a, 1, "too-large"}},
+		"it takes nothing from others":     {{"x1", b, 40, ""}, {"x1", b, 260, ""}, {"x2", b, 1, "busy"}, {"y1", b, 100, ""}, {"z1", b, 1, "busy"}},
+		"it is one at a time":              {{"x1", b, 200, ""}, {"y1", b, 200, "busy"}, {"x1", b, -200, ""}, {"y1", b, 200, ""}},
+		"small ones do not keep it out":    {{"x1", b, 10, ""}, {"x2", b, 200, ""}, {"x2", b, 100, "busy"}},
+		"what is given back is free again": {{"x1", a, 20, ""}, {"x2", a, 10, "busy"}, {"x1", a, -5, ""}, {"x2", a, 10, ""}},
+	} {
+		all, requests := newAllowance(), map[string]*call{}
+		for i, s := range steps {
+			if requests[s.request] == nil {
+				requests[s.request] = all.entered(t, s.request[:1])
+			}
+			h := [uses]*holding{&requests[s.request].bodies, &requests[s.request].answers}[s.use]
+			if err := h.Hold(s.bytes); kindOfRefusal(err) != s.refusal {
+				t.Errorf("%s, step %d: %v", name, i, err)
+			}
+		}
+		for _, c := range requests {
+			if all.leave(c, 1); c.answers.Hold(1) == nil {
+				t.Errorf("%s: a request that has ended gets memory", name)
+			}
+		}
+		if all.held != [uses]int64{} || all.outsized != [uses]*holding{} {
+			t.Errorf("%s: %v and %v are left", name, all.held, all.outsized)
 		}
 	}
-	a.give(300)
-	command := &holding{of: a}
-	if err := errors.Join(command.hold(80), command.hold(-30), command.hold(10)); err != nil || a.bodies != 60 {
-		t.Errorf("%d bytes are held, %v", a.bodies, err)
-	}
-	if command.free(); a.bodies != 0 {
-		t.Errorf("%d bytes are left", a.bodies)
+}
+
+func TestOnlyWhoHoldsNoMemoryWaitsForSome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newAllowance()
+		first, second := a.entered(t, "x"), a.entered(t, "x")
+		if err := errors.Join(first.bodies.await(t.Context(), 25), second.bodies.await(t.Context(), 20)); err != nil {
+			t.Fatal(err)
+		}
+		if err := second.bodies.await(t.Context(), 290); kindOfRefusal(err) != "too-large" {
+			t.Error(err)
+		}
+		if err := a.entered(t, "y").bodies.Hold(200); err != nil {
+			t.Fatal(err)
+		}
+		if err := second.bodies.await(t.Context(), 20); kindOfRefusal(err) != "busy" {
+			t.Errorf("who holds some: %v", err)
+		}
+		ctx, end := context.WithCancel(t.Context())
+		got := make(chan error, 2)
+		for range 2 {
+			go func() { got <- a.entered(t, "x").bodies.await(ctx, 20) }()
+		}
+		if synctest.Wait(); len(got) > 0 {
+			t.Fatalf("who holds none did not wait: %v", <-got)
+		}
+		a.leave(first, 1)
+		if synctest.Wait(); len(got) != 1 || <-got != nil {
+			t.Error("there is memory for one of them")
+		}
+		if end(); !errors.Is(<-got, context.Canceled) {
+			t.Error("the other one does not end with its context")
+		}
+	})
+}
+
+func TestATextIsFoundWhereverALargeRecordHasIt(t *testing.T) {
+	text := strings.Repeat("Ä\u212a", mostText/3) // the sign for kelvin is shorter in lower case
+	for at := 20 << 10; at < 80<<10; at += 997 {
+		data := []byte(strings.Repeat("é", at/2) + text + strings.Repeat("x", 50<<10))
+		if !containsLower(data, []byte(strings.ToLower(text))) || containsLower(data, []byte("\ufffd")) {
+			t.Fatalf("at %d", at)
+		}
 	}
 }

@@ -227,7 +227,7 @@ func exchange(t *testing.T, c net.Conn, method, path, body string) int {
 // What a client takes slowly is held all that time, so it counts, as the bytes that are sent. Appends have memory that no answer takes.
 func TestAnswersOnTheirWayCount(t *testing.T) {
 	for _, query := range []string{"?follow=true&from=2&to=2", "?from=2", "/2"} {
-		inBubble(t, aofhttp.Options{MaxMemory: 4 << 20}, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
+		inBubble(t, aofhttp.Options{MaxMemory: 2 << 20}, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
 			slow, other := dial(), dial()
 			defer slow.Close()
 			defer other.Close()

@@ -24,6 +24,9 @@ func connections(files int) int {
 	return max(2, (files-min(files/2, storeFiles))/2)
 }
 
+// Others is how many connections a server has at most beside those of followers.
+const Others = 5_000
+
 // Followers is how many of them may last, so that there are others for those who append.
 func Followers() int { return followers(Connections()) }
 

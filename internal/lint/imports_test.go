@@ -24,7 +24,7 @@ var importTable = map[string]row{
 	"internal/demo":  {code: []string{".", "internal/words", "object"}},
 	"internal/words": {},
 	"aofcmd": {
-		code:  []string{".", "aofclient", "aofhttp", "aofhttp/tokenfile", "internal/aside", "internal/bearer", "internal/checkup", "internal/fsys", "internal/demo", "internal/logfile", "internal/serve", "internal/wire", "internal/words", "internal/moment", "object", "object/location", "github.com/pelletier/go-toml/v2", "github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys/", "golang.org/x/term", "internal/socket"},
+		code:  []string{".", "aofclient", "aofhttp", "aofhttp/tokenfile", "internal/account", "internal/aside", "internal/bearer", "internal/checkup", "internal/fsys", "internal/demo", "internal/logfile", "internal/serve", "internal/wire", "internal/words", "internal/moment", "object", "object/location", "github.com/pelletier/go-toml/v2", "github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys/", "golang.org/x/term", "internal/socket"},
 		tests: []string{"aoftest", "object/objecttest", "internal/catalog", "internal/tier/cold", "github.com/klauspost/compress/zstd"},
 	},
 	"internal/cgroup":   {},
@@ -32,7 +32,7 @@ var importTable = map[string]row{
 	"internal/page":     {code: []string{"docs"}},
 	"docs":              {tests: []string{".", "aoftest", "aofhttp"}},
 	"docs/format":       {tests: []string{".", "aoftest", "github.com/klauspost/compress/zstd"}},
-	"aofhttp":           {code: []string{".", "internal/bearer", "internal/cgroup", "internal/checkup", "internal/crowd", "internal/fsys", "internal/logfile", "internal/page", "internal/wire", "internal/moment", "internal/metric", "internal/mark", "internal/parting", "internal/socket", "github.com/klauspost/compress/zstd"}, tests: []string{"aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "internal/pipes"}},
+	"aofhttp":           {code: []string{".", "internal/account", "internal/bearer", "internal/cgroup", "internal/checkup", "internal/crowd", "internal/fsys", "internal/logfile", "internal/page", "internal/wire", "internal/moment", "internal/metric", "internal/mark", "internal/parting", "internal/socket", "github.com/klauspost/compress/zstd"}, tests: []string{"aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "internal/pipes"}},
 	"aofhttp/tokenfile": {code: []string{"aofhttp", "internal/fsys", "internal/watched", "github.com/pelletier/go-toml/v2"}},
 	"internal/watched":  {},
 	"internal/aside":    {},
@@ -50,7 +50,7 @@ var importTable = map[string]row{
 	"aoftest":           {code: []string{".", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
 	"": {
 		code: []string{
-			"internal/backup", "internal/coordinator", "internal/mover", "internal/pace", "internal/past", "internal/begin", "internal/locator", "internal/retain", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog",
+			"internal/account", "internal/backup", "internal/coordinator", "internal/mover", "internal/pace", "internal/past", "internal/begin", "internal/locator", "internal/retain", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog",
 			"internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/home", "internal/packs", "internal/lone", "internal/tier/warm", "internal/tier/cold", "object", "internal/ended",
 		},
 		tests: []string{".", "aoftest", "object/objecttest", "github.com/klauspost/compress/zstd"}, // what lies in packs
@@ -96,7 +96,7 @@ var importTable = map[string]row{
 	"internal/sliced":  {code: []string{"internal/packs"}},
 	"internal/lone":    {code: []string{"internal/packs", "internal/sliced", "internal/seekable", "internal/segment", "internal/ended"}},
 	"internal/journal": {code: []string{"internal/read", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/handle", "internal/ended"}},
-	"internal/read":    {code: []string{"internal/segment", "internal/mark", "internal/fsys", "internal/handle", "internal/ended"}},
+	"internal/read":    {code: []string{"internal/account", "internal/segment", "internal/mark", "internal/fsys", "internal/handle", "internal/ended"}},
 	"internal/handle":  {code: []string{"internal/fsys"}},
 	"internal/home":    {code: []string{"internal/fsys", "internal/note"}},
 	"internal/past":    {code: []string{"internal/fsys", "internal/note"}},
@@ -118,6 +118,7 @@ var importTable = map[string]row{
 	"object/location":         {code: []string{"object", "object/s3", "object/internal/setting"}, tests: []string{"."}}, // its example is a store with a bucket
 	"object/internal/setting": {},
 
+	"internal/account":       {},
 	"internal/ended":         {},
 	"internal/golden":        {}, // for tests alone
 	"internal/testsize":      {}, // for tests alone

@@ -6,6 +6,9 @@ import "github.com/aof2/aof/internal/segment"
 // that is larger than a window fetches a window at a time. Where the records lie is read first, once: 16 bytes of each, of which 4 are
 // kept as a rule.
 
+// batchBytes is what each record takes while that is read.
+const batchBytes = segment.RecordHeaderBytes + 8
+
 // batchOf returns what is known of the records of an extent that is one large frame, nil if it is not, or does not verify. What was
 // found out for a single record is kept, because the next one that is wanted may lie in any frame. For who reads in order, nothing is.
 func (c *Cursor) batchOf(f *File, e segment.Extent, last uint64) *segment.Batch {
@@ -21,6 +24,9 @@ func (c *Cursor) batchOf(f *File, e segment.Extent, last uint64) *segment.Batch 
 		return b
 	}
 	c.batchAt = place{}
+	if bytes := int64(last-e.First+1) * batchBytes; bytes > max(windowBytes, c.counted.batch) && !c.count(&c.counted.batch, bytes) {
+		return nil
+	}
 	if !c.scout.OpenBatch(b, f, f.Nonce, e.Off, e.Len, int(last-e.First)+1) || b.First != e.First {
 		return nil
 	}
@@ -52,6 +58,9 @@ func (c *Cursor) part(r *Run, e segment.Extent, last uint64) bool {
 	}
 	off, n := b.Span(c.next, last)
 	bytes := c.memory(int64(n))
+	if c.refused != nil {
+		return false
+	}
 	if got, err := r.File.ReadAt(bytes, off); err != nil && got < n || c.r.cfg.View && r.File.body == nil && r.File.checkIdentity() != nil {
 		return false
 	}

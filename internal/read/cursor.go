@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math"
 
+	"github.com/aof2/aof/internal/account"
 	"github.com/aof2/aof/internal/segment"
 )
 
@@ -35,6 +36,10 @@ type Cursor struct {
 	batch   segment.Batch  // of the large frame that is read in order
 	batchAt place
 	large   []byte // memory of what fits no window
+
+	account account.Account
+	counted struct{ large, batch int64 } // in it
+	refused error                        // by it, in the present fill
 
 	where    *located // of the sealed file below
 	sealed   uint64   // its id
@@ -84,6 +89,8 @@ func (c *Cursor) Epoch() uint64 { return c.epoch }
 func (c *Cursor) Release() {
 	c.empty()
 	c.pieces, c.large, c.batch, c.batchAt = nil, nil, segment.Batch{}, place{}
+	c.count(&c.counted.large, 0)
+	c.count(&c.counted.batch, 0)
 	c.walker.Release()
 	c.scout.Release()
 	c.window.giveBack()
@@ -250,6 +257,7 @@ func (c *Cursor) fill(remote bool) error {
 		c.reach = reachFrames
 	}
 	c.empty()
+	c.refused = nil
 	if err := c.unneeded(); err != nil {
 		return err
 	}
@@ -356,6 +364,9 @@ func (c *Cursor) load(r *Run, where *located) error {
 	}
 	more, total := c.gather(r, where, behind, p)
 	b := c.memory(total)
+	if c.refused != nil {
+		return c.refused
+	}
 	got, err := r.File.ReadAt(b[:p.n], p.off)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return c.unread(r, where, p, err)

@@ -103,6 +103,9 @@ func (c *Cursor) even(r *Run, e segment.Extent, last uint64) bool {
 		return false
 	}
 	b := c.memory(each)
+	if b == nil {
+		return false
+	}
 	if got, err := r.File.ReadAt(b, off); err != nil || got < len(b) {
 		return false
 	}
@@ -137,6 +140,9 @@ func (c *Cursor) front(f *File, p piece) bool {
 		return false
 	}
 	b := c.memory(n)
+	if b == nil {
+		return false
+	}
 	if got, err := f.ReadAt(b, p.off); err != nil || got < len(b) {
 		return false
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"sort"
 
+	"github.com/aof2/aof/internal/account"
 	"github.com/aof2/aof/internal/segment"
 )
 
@@ -12,9 +13,10 @@ import (
 // none: the first at which the newest time so far reaches timeMs, wherever the clock went in between. Only the stretch
 // that holds it is read, all others are passed over by the newest time that is known of them. Where that stretch does not
 // verify, the answer is the first record of the damage. The other errors are those of Fill, or without remote of
-// FillLocal.
-func (r *Records) FindTime(s *Stream, from uint64, timeMs int64, remote bool) (uint64, error) {
+// FillLocal. The account may be nil: see Cursor.CountIn.
+func (r *Records) FindTime(s *Stream, from uint64, timeMs int64, remote bool, in account.Account) (uint64, error) {
 	c := r.Cursor(s, max(from, s.First()))
+	c.CountIn(in)
 	defer c.Release()
 	for {
 		from, last, err := c.stretch(timeMs, remote)

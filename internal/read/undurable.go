@@ -85,7 +85,7 @@ func (c *Cursor) FillAhead() bool {
 func (c *Cursor) FindTimeAccepted(timeMs int64, remote bool) (uint64, error) {
 	for {
 		durable := c.s.Durable()
-		seq, err := c.r.FindTime(c.s, 1, timeMs, remote)
+		seq, err := c.r.FindTime(c.s, 1, timeMs, remote, nil)
 		if err != nil || seq <= durable {
 			return seq, err
 		}

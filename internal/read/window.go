@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+
+	"github.com/aof2/aof/internal/account"
 )
 
 const windowBytes = 256 << 10 // what a sequential reader fetches at once
@@ -75,13 +77,39 @@ func (c *Cursor) hold(n int64) bool {
 	return c.window != nil
 }
 
-// memory returns n bytes: of a window, or of memory for what fits none.
+// memory returns n bytes: of a window, or of memory for what fits none. It is nil once the account has refused something in this fill.
 func (c *Cursor) memory(n int64) []byte {
+	if c.refused != nil {
+		return nil
+	}
 	if c.hold(n) {
+		if c.account != nil { // a follower would have what it needed once counted for as long as it reads
+			c.large = nil
+			c.count(&c.counted.large, 0)
+		}
 		return c.window.b[:n]
 	}
 	if int64(cap(c.large)) < n {
+		if !c.count(&c.counted.large, n) {
+			return nil
+		}
 		c.large = make([]byte, n)
 	}
 	return c.large[:n]
+}
+
+// CountIn has what the cursor takes beyond a window counted. A refusal is the error of Fill. nil counts nothing.
+func (c *Cursor) CountIn(a account.Account) { c.account = a }
+
+// count changes one of the sizes that the account knows of. It is false if that is refused.
+func (c *Cursor) count(size *int64, now int64) bool {
+	if c.account == nil || now == *size {
+		return true
+	}
+	if err := c.account.Hold(now - *size); err != nil && now > *size {
+		c.refused = err
+		return false
+	}
+	*size = now
+	return true
 }

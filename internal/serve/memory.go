@@ -16,3 +16,6 @@ func boundMemory(sys fs.FS) {
 		debug.SetMemoryLimit(limit / 5 * 4)
 	}
 }
+
+// unread is how much a request over HTTP/2 may send before it is read. Nothing counts that, so it is less where the process may take little.
+func unread() int { return int(min(max(debug.SetMemoryLimit(-1)/2048, 64<<10), 1<<20)) }

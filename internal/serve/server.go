@@ -34,7 +34,6 @@ const (
 	headerWait = 10 * time.Second
 	idleWait   = 130 * time.Second // longer than proxies keep a connection: they would meet one that is closed
 	mostHeader = 64 << 10
-	mostOthers = 5_000 // connections beside those who follow
 )
 
 // EndWait is how long requests on their way may take when the server ends, behind Options.Drain. Closings is how many times its CloseTimeout the
@@ -99,7 +98,7 @@ func Listen(ctx context.Context, o Options) (*Server, error) {
 		ErrorLog: log.New(&s.shakes, "", 0), Protocols: new(http.Protocols),
 	}
 	s.http.ConnState = s.conns.Note
-	s.http.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerConnection: 4<<20 - 1} // all appends of a client may share one
+	s.http.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerConnection: 4<<20 - 1, MaxReceiveBufferPerStream: unread()} // all appends of a client may share a connection
 	s.http.Protocols.SetHTTP1(true)
 	s.http.Protocols.SetHTTP2(true)
 	s.http.Protocols.SetUnencryptedHTTP2(true)
@@ -117,7 +116,7 @@ func Listen(ctx context.Context, o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.l = crowd.Limit(l, min(o.MaxLive, crowd.Followers())+mostOthers)
+	s.l = crowd.Limit(l, min(o.MaxLive, crowd.Followers())+crowd.Others)
 	go func() {
 		if s.cert != nil {
 			s.served <- s.http.ServeTLS(s.l, "", "")

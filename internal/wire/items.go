@@ -63,13 +63,17 @@ func ParseItemTime(b []byte) (time.Time, error) {
 // AppendItemRecord appends a record with the place behind it, which is in the same stream as all others of the answer: its seq, its time in
 // milliseconds since 1970, the cursor's epoch and its digest, 8 bytes each; then the data.
 func AppendItemRecord(dst []byte, r *aof.Record, behind aof.Cursor) []byte {
+	return append(AppendItemRecordHead(dst, r, behind), r.Data...)
+}
+
+// AppendItemRecordHead is AppendItemRecord without the data, which has to follow.
+func AppendItemRecordHead(dst []byte, r *aof.Record, behind aof.Cursor) []byte {
 	dst = AppendItemTime(dst, r.EventTime)
 	dst = AppendItemHead(dst, ItemRecord, RecordHeadBytes+len(r.Data))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Seq))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Time.UnixMilli()))
 	dst = binary.BigEndian.AppendUint64(dst, behind.Epoch)
-	dst = binary.BigEndian.AppendUint64(dst, behind.Digest)
-	return append(dst, r.Data...)
+	return binary.BigEndian.AppendUint64(dst, behind.Digest)
 }
 
 // AppendItemStream appends what stands before a record among those of other streams.

@@ -1,7 +1,9 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/base64"
+	"io"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -62,6 +64,39 @@ func AppendNamed(dst []byte, name string, id uint32, r *aof.Record, cursor strin
 	dst = AppendRecord(dst, id, r, cursor)
 	dst[at] = ',' // where the object began
 	return dst
+}
+
+// WriteWith writes text that ends with the line of a record without data, and the data in its place. It holds little of that at a time: the whole
+// line can be MostEscaped times as long as the data.
+func WriteWith(w io.Writer, text, data []byte) error {
+	const none, piece = `"data":""`, 12 << 10 // base64 has no padding behind a multiple of three
+	at, isText := bytes.LastIndex(text, []byte(none)), utf8.Valid(data)
+	if _, err := w.Write(text[:at]); err != nil {
+		return err
+	}
+	out := []byte(`"data_base64":"`)
+	if isText {
+		out = []byte(`"data":"`)
+	}
+	for len(data) > 0 {
+		n := min(len(data), piece)
+		if isText {
+			for n < len(data) && !utf8.RuneStart(data[n]) {
+				n--
+			}
+			from := len(out)
+			out = appendText(out, data[:n])
+			out = append(out[:from], out[from+1:len(out)-1]...) // without its quotes
+		} else {
+			out = base64.StdEncoding.AppendEncode(out, data[:n])
+		}
+		if _, err := w.Write(out); err != nil {
+			return err
+		}
+		out, data = out[:0], data[n:]
+	}
+	_, err := w.Write(append(out, text[at+len(none)-1:]...))
+	return err
 }
 
 // MostEscaped is how many bytes of JSON one byte of data becomes at most.

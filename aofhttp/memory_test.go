@@ -1,0 +1,139 @@
+package aofhttp_test
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/aofhttp"
+	"github.com/aof2/aof/aoftest"
+	"github.com/aof2/aof/internal/wire"
+)
+
+// byName lets everybody do everything, under the name that stands for the token.
+func byName(r *http.Request) (aofhttp.Caller, error) {
+	caller, err := aofhttp.Everybody(r)
+	caller.Name = r.Header.Get("Authorization")
+	return caller, err
+}
+
+// stalled sends what a caller asks for as far as it goes, and takes no answer. exchange is another caller.
+func stalled(t *testing.T, c net.Conn, line, rest string) {
+	t.Helper()
+	go func() { _, _ = fmt.Fprintf(c, "%s HTTP/1.1\r\nHost: x\r\nAuthorization: greedy\r\n%s", line, rest) }() // it ends with the connection
+	synctest.Wait()
+}
+
+func TestOneCallerLeavesMemoryForOthers(t *testing.T) {
+	for _, row := range [][2]string{
+		{"POST /v1/streams/n/records", "Content-Length: 900000\r\n\r\n" + strings.Repeat("x", 800_000)},
+		{"POST /v1/streams/n/records", "Content-Length: 7000000\r\n\r\n" + strings.Repeat("x", 6_000_000)},
+		{"GET /v1/streams/n/records/1", "\r\n"},
+		{"GET /v1/streams/n/records?follow=true", "\r\n"},
+		{"GET /v1/records", "\r\n"},
+	} {
+		inBubble(t, aofhttp.Options{MaxMemory: 8 << 20, Allow: byName}, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
+			for range 10 {
+				c := dial()
+				defer c.Close()
+				stalled(t, c, row[0], row[1])
+			}
+			other := dial()
+			defer other.Close()
+			if status := exchange(t, other, "POST", "records", strings.Repeat("y", 1<<20)); status != http.StatusCreated {
+				t.Errorf("beside %s, an append is answered with %d", row[0], status)
+			}
+			if status := exchange(t, other, "GET", "records/1", ""); status != http.StatusOK {
+				t.Errorf("beside %s, a read is answered with %d", row[0], status)
+			}
+		})
+	}
+}
+
+// A large record is counted before it is read, also where none of it is sent.
+func TestWhatIsReadCounts(t *testing.T) {
+	inBubble(t, aofhttp.Options{MaxMemory: 2 << 20}, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
+		slow, other := dial(), dial()
+		defer slow.Close()
+		defer other.Close()
+		stalled(t, slow, "GET /v1/streams/n/records/1", "\r\n")
+		for _, path := range []string{"streams/n/records?cut=1", "streams/n/records?contains=y", "streams/n/records?since=1h&limit=all", "records?cut=1", "records?since=1h&contains=y"} {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			if _, err := fmt.Fprintf(other, "GET /v1/%s HTTP/1.1\r\nHost: x\r\n\r\n", path); err != nil {
+				t.Fatal(err)
+			}
+			res, err := http.ReadResponse(bufio.NewReader(other), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, _ = io.Copy(io.Discard, res.Body)
+			runtime.ReadMemStats(&after)
+			if took := after.TotalAlloc - before.TotalAlloc; res.StatusCode != http.StatusServiceUnavailable || took >= 1<<20 {
+				t.Errorf("%s: status %d, and %d bytes were taken", path, res.StatusCode, took)
+			}
+		}
+	})
+}
+
+// discarded is an answer of which only the length is kept.
+type discarded struct {
+	*httptest.ResponseRecorder
+	bytes int
+}
+
+func (d *discarded) Write(b []byte) (int, error) {
+	d.bytes += len(b)
+	return len(b), nil
+}
+
+// As JSON, a record can be six times as long. That is never in memory.
+func TestALargeRecordIsSentInPieces(t *testing.T) {
+	const size = 1 << 20
+	s := serveStored(t, aoftest.Dir(t, &aof.Options{HotFileSize: 16 << 20}), aofhttp.Options{})
+	records := []string{strings.Repeat("\x00", size), strings.Repeat("\x01\x01\x01\x01\x01\x01\x01\x01\u2028é", size/13), strings.Repeat("\x00", size) + "\xff"}
+	for _, record := range records {
+		s.ask("POST", "/v1/streams/n/records?create=true", record).gives(201)
+	}
+	for i, record := range records {
+		for _, ask := range []string{"limit=1", "limit=all"} {
+			path := fmt.Sprintf("/v1/streams/n/records?from=%d&to=%[1]d&%s", i+1, ask)
+			var before, after runtime.MemStats
+			w := &discarded{ResponseRecorder: httptest.NewRecorder()}
+			runtime.ReadMemStats(&before)
+			s.h.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", path, nil))
+			runtime.ReadMemStats(&after)
+			if took := after.TotalAlloc - before.TotalAlloc; w.bytes < size || took > 4*size {
+				t.Errorf("%s: %d bytes were sent, and %d taken", path, w.bytes, took)
+			}
+			a := s.ask("GET", path, "", "Accept-Encoding", "identity").gives(200)
+			want := wire.AppendRecord(nil, 0, &aof.Record{Data: []byte(record)}, "c")
+			_, want, _ = bytes.Cut(want[:len(want)-len("c\"}\n")], []byte(`Z"`))
+			if len(a.body) != w.bytes || !strings.Contains(a.body, string(want)) || !strings.HasSuffix(a.body, "\"}\n") {
+				t.Errorf("%s: %.100q", path, a.body)
+			}
+		}
+	}
+	huge := strings.Repeat("h", 5<<20) // more than a page
+	s.ask("POST", "/v1/streams/n/records", huge).gives(201)
+	a := s.ask("GET", "/v1/streams/n/records?from=4", "", "Accept", wire.TypeItems, "Accept-Encoding", "gzip").gives(200)
+	z, err := gzip.NewReader(strings.NewReader(a.body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	items, err := io.ReadAll(z)
+	if err != nil || binary.BigEndian.Uint32(items[1:]) != uint32(wire.RecordHeadBytes+len(huge)) || !bytes.HasSuffix(items, wire.AppendItem([]byte(huge), wire.ItemEnd, nil)) {
+		t.Errorf("%v: %.100q", err, items)
+	}
+}

@@ -1,0 +1,23 @@
+// Package account lets a server count the memory that readers of a store take for one request. It hides that the account travels in a context:
+// package aof has no option for it.
+package account
+
+import "context"
+
+// Account counts memory. Any number of goroutines may use it.
+type Account interface {
+	// Hold is called before bytes are taken, and with a negative number when they are given back. Its error refuses them, and is that of the read.
+	// It never waits: the goroutine may be one that all readers share.
+	Hold(bytes int64) error
+}
+
+type key struct{}
+
+// With returns a context for Store.Stream and Store.Reader. Readers that come of these calls count in the account.
+func With(ctx context.Context, a Account) context.Context { return context.WithValue(ctx, key{}, a) }
+
+// Of is the account of a context, nil if it has none.
+func Of(ctx context.Context) Account {
+	a, _ := ctx.Value(key{}).(Account)
+	return a
+}
