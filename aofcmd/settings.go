@@ -165,7 +165,7 @@ func misfit(err error) error {
 // secret is what stands before the host of a URL, and query what stands behind its path: keys are pasted into both.
 var (
 	secret = regexp.MustCompile(`://[^/\s"]*@`)
-	query  = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
+	query  = regexp.MustCompile(`(/[^\s"?]*\?)[^\s"]+`)
 )
 
 // withoutSecrets is text of which nothing has to be kept from whoever reads it.

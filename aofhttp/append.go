@@ -83,6 +83,9 @@ func readEventTimes(entries []aof.Entry, now time.Time) {
 
 // beginWith makes the stream with a batch: both are there afterwards, or neither. If somebody was faster, it appends to that stream.
 func (c *call) beginWith(batch *aof.Batch) (*aof.Stream, aof.Seq, error) {
+	if err := c.may(Create, c.name); err != nil { // the body may have taken long
+		return nil, 0, err
+	}
 	ctx, done := context.WithTimeoutCause(c.ctx(), roomWait, errNoRoom)
 	defer done()
 	st, err := c.h.store.BeginStream(ctx, c.name, nil, batch)

@@ -104,6 +104,9 @@ func (c *call) readSettings() ([]byte, error) {
 		return nil, c.cutOff(err)
 	}
 	c.readBy(time.Time{})
+	if err := c.due(); err != nil {
+		return nil, err
+	}
 	c.r.Body = struct {
 		io.Reader
 		io.Closer

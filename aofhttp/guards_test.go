@@ -57,15 +57,19 @@ func TestARequestHasOnlySoManyRecords(t *testing.T) {
 
 // A token that was revoked while its request was sent, however slowly, changes nothing.
 func TestARightIsAskedForAgainBehindALongBody(t *testing.T) {
-	for path, method := range map[string]string{"records": "POST", "retention": "PUT"} {
+	for line, right := range map[string]aofhttp.Right{
+		"POST /v1/streams/n/records": aofhttp.Append, "PUT /v1/streams/n/retention": aofhttp.Trim, "DELETE /v1/streams/n": aofhttp.Delete,
+		"POST /v1/store/seal": aofhttp.Admin, "POST /v1/streams/new/records?create=true": aofhttp.Create, "PUT /v1/streams/new": aofhttp.Create,
+	} {
 		var revoked atomic.Bool
 		allow := func(*http.Request) (aofhttp.Caller, error) {
-			return aofhttp.Caller{Name: "x", May: func(aofhttp.Right, string) bool { return !revoked.Load() }}, nil
+			lost := revoked.Load()
+			return aofhttp.Caller{Name: "x", May: func(asked aofhttp.Right, _ string) bool { return !lost || asked != right }}, nil
 		}
 		inBubble(t, aofhttp.Options{Allow: allow}, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
 			c := dial()
 			defer c.Close()
-			if _, err := fmt.Fprintf(c, "%s /v1/streams/n/%s HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{", method, path); err != nil {
+			if _, err := fmt.Fprintf(c, "%s HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{", line); err != nil {
 				t.Fatal(err)
 			}
 			<-time.After(10 * time.Second)
@@ -78,7 +82,7 @@ func TestARightIsAskedForAgainBehindALongBody(t *testing.T) {
 				t.Fatal(err)
 			}
 			if res.StatusCode != http.StatusForbidden {
-				t.Errorf("%s %s is answered with %d", method, path, res.StatusCode)
+				t.Errorf("%s is answered with %d", line, res.StatusCode)
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -194,8 +195,8 @@ func (c *call) discard() {
 
 // refuse answers with what went wrong. Behind the first byte of an answer it breaks the connection: an end would look complete.
 func (c *call) refuse(err error) {
-	p := *ProblemOf(err)
-	c.report(&p)
+	c.report(ProblemOf(err))
+	p := *ProblemOf(c.visible(err))
 	if c.status != 0 {
 		panic(http.ErrAbortHandler)
 	}
@@ -219,6 +220,20 @@ func (c *call) refuse(err error) {
 		c.discard()
 	}
 	_ = c.send(p.Status, "application/problem+json", problemJSON(&p))
+}
+
+// visible is an error without the names of streams that the caller may not see.
+func (c *call) visible(err error) error {
+	var full *aof.FullError
+	if !errors.As(err, &full) {
+		return err
+	}
+	own := *full
+	own.Pinned = slices.DeleteFunc(slices.Clone(full.Pinned), func(name string) bool { return !c.isOwner() && c.may(List, name) != nil })
+	if len(own.Pinned) == len(full.Pinned) {
+		return err
+	}
+	return &own
 }
 
 // prefix is what the path had before the handler's own part, as http.StripPrefix takes it away.

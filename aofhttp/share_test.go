@@ -3,11 +3,13 @@ package aofhttp
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
 
+	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/crowd"
 )
 
@@ -154,5 +156,16 @@ func TestATextIsFoundWhereverALargeRecordHasIt(t *testing.T) {
 		if !containsLower(data, []byte(strings.ToLower(text))) || containsLower(data, []byte("\ufffd")) {
 			t.Fatalf("at %d", at)
 		}
+	}
+}
+
+// A full store says whose records are the oldest.
+func TestARefusalNamesOnlyStreamsThatTheCallerMaySee(t *testing.T) {
+	w := httptest.NewRecorder()
+	c := &call{h: &Handler{o: Options{Logger: slog.New(slog.DiscardHandler)}}, w: w, r: httptest.NewRequestWithContext(t.Context(), "GET", "/", nil)}
+	c.caller.May = func(_ Right, stream string) bool { return stream == "orders" }
+	c.refuse(&aof.FullError{Err: errors.New("no room"), Pinned: []string{"secret", "orders"}})
+	if got := w.Body.String(); w.Code != 507 || strings.Contains(got, "secret") || !strings.Contains(got, `"pinned":["orders"]`) {
+		t.Error(got)
 	}
 }

@@ -126,6 +126,9 @@ func (c *call) create() error {
 	if err := c.settings(&ask); err != nil {
 		return err
 	}
+	if err := c.may(Create, c.name); err != nil { // the body may have taken long
+		return err
+	}
 	o := aof.StreamOptions{Metadata: ask.Metadata}
 	if ask.Retention != nil {
 		r, err := ask.Retention.retention()
