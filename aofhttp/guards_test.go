@@ -8,6 +8,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"path"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -86,4 +88,52 @@ func TestARightIsAskedForAgainBehindALongBody(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A client that has announced its body with Expect may send all of it before it reads, invited or not.
+func TestWhoExpectsToGoOnHearsWhyNot(t *testing.T) {
+	const size = 1 << 20
+	for _, rest := range []string{
+		fmt.Sprintf("Content-Length: %d\r\n\r\n%s", size, strings.Repeat("x", size)),
+		fmt.Sprintf("Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", size, strings.Repeat("x", size)),
+	} {
+		inBubble(t, aofhttp.Options{MaxBody: 1000}, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
+			c := dial()
+			defer c.Close()
+			answer := make(chan []byte)
+			go func() { b, _ := io.ReadAll(c); answer <- b }() // a pipe has no room for it
+			_, err := io.WriteString(c, "POST /v1/streams/n/records HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\n"+rest)
+			if b := <-answer; err != nil || !bytes.Contains(b, []byte("HTTP/1.1 413")) {
+				t.Errorf("%.20s: %v, %s", rest, err, b)
+			}
+		})
+	}
+}
+
+func TestEachCodingOfAFileHasItsOwnTag(t *testing.T) {
+	s := serve(t, aofhttp.Options{})
+	zipped := s.ask("GET", "/", "", "Accept-Encoding", "gzip").gives(200).Header.Get("ETag")
+	s.ask("GET", "/", "", "Accept-Encoding", "gzip", "If-None-Match", zipped).gives(304)
+	s.ask("GET", "/", "", "Accept-Encoding", "identity", "If-None-Match", zipped).gives(200)
+}
+
+// Generators make 32 bits of an integer without a format, and nothing of a body without a schema.
+func TestTheDescriptionIsEnoughForGenerators(t *testing.T) {
+	var look func(at string, v any)
+	look = func(at string, v any) {
+		switch v := v.(type) {
+		case []any:
+			for _, item := range v {
+				look(at, item)
+			}
+		case map[string]any:
+			if v["type"] == "integer" && v["format"] != "int64" || path.Base(path.Dir(at)) == "content" && v["schema"] == nil {
+				t.Errorf("%s: %v", at, v)
+			}
+			for name, inner := range v {
+				look(at+"/"+url.PathEscape(name), inner)
+			}
+		}
+	}
+	look("", decode[any](t, serve(t, aofhttp.Options{}).ask("GET", "/v1/openapi.json", "").gives(200).body))
 }

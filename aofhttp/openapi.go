@@ -238,12 +238,16 @@ func (s *schemas) answer(gives any) object {
 
 func (s *schemas) content(v any) object {
 	if m, ok := v.(media); ok {
-		return object{string(m): object{}}
+		v = forms{m}
 	}
 	if all, ok := v.(forms); ok {
 		content := object{}
 		for _, m := range all {
-			content[string(m)] = object{}
+			schema := object{"type": "string"} // without one, a generated client has no body to send, and returns none
+			if !strings.HasPrefix(string(m), "text/") {
+				schema["format"] = "binary"
+			}
+			content[string(m)] = object{"schema": schema}
 		}
 		return content
 	}

@@ -29,6 +29,10 @@ func (c *call) pagePart(name string) error {
 	}
 	h := c.w.Header()
 	h.Set("Cache-Control", "no-cache") // which means: ask whether it is still the same
+	zips := accepts(c.r.Header.Get("Accept-Encoding"), "gzip")
+	if zips { // other bytes have another tag
+		f.ETag = strings.TrimSuffix(f.ETag, `"`) + `-gzip"`
+	}
 	h.Set("ETag", f.ETag)
 	h.Set("Vary", "Accept-Encoding")
 	h.Set("Content-Security-Policy", page.Policy)
@@ -37,7 +41,7 @@ func (c *call) pagePart(name string) error {
 		c.head(http.StatusNotModified, "")
 		return nil
 	}
-	if accepts(c.r.Header.Get("Accept-Encoding"), "gzip") {
+	if zips {
 		h.Set("Content-Encoding", "gzip")
 		return c.send(http.StatusOK, f.Type, f.Zipped)
 	}

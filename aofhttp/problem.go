@@ -185,7 +185,7 @@ const (
 )
 
 func (c *call) discard() {
-	if c.r.Body == nil || c.r.ContentLength > mostUnread || c.r.Header.Get("Expect") != "" {
+	if c.r.Body == nil || c.r.ContentLength > mostUnread {
 		return
 	}
 	c.readBy(time.Now().Add(unreadWait))
@@ -214,12 +214,17 @@ func (c *call) refuse(err error) {
 		c.w.Header().Set("WWW-Authenticate", `Bearer realm="aof"`)
 	}
 	c.w.Header().Del("Trailer")
-	if c.route != nil && c.route.talks {
+	talks, expects := c.route != nil && c.route.talks, c.r.Header.Get("Expect") != ""
+	if talks {
 		_ = http.NewResponseController(c.w).EnableFullDuplex() // or HTTP/1.1 waits for the end of the request
-	} else if p.Kind != "slow" {
+	} else if p.Kind != "slow" && !expects {
 		c.discard()
 	}
 	_ = c.send(p.Status, "application/problem+json", problemJSON(&p))
+	if !talks && p.Kind != "slow" && expects { // the client may wait for this answer, or be sending: to read first would invite it to
+		_ = http.NewResponseController(c.w).Flush()
+		c.discard()
+	}
 }
 
 // visible is an error without the names of streams that the caller may not see.

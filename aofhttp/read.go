@@ -21,7 +21,7 @@ const (
 	pageReads   = 1 << 30 // bytes of records of which it has only the beginnings
 )
 
-// longestWait is less than the minute after which proxies give up.
+// longestWait is less than the minute after which most proxies give up.
 const longestWait = 50 * time.Second
 
 var (
