@@ -267,8 +267,12 @@ func (a *app) trusting(err error) string {
 		return "renew the certificate of the server, which notices that by itself. If it is valid today, mend the clock of this machine"
 	}
 	if file := os.Getenv("SSL_CERT_FILE"); file != "" {
-		if _, err := os.Stat(file); err != nil {
+		text, err := os.ReadFile(file)
+		if err != nil {
 			return "SSL_CERT_FILE names " + file + ": " + plain(err)
+		}
+		if bytes.Contains(text, byteOrderMark) || isUTF16(text) {
+			return "SSL_CERT_FILE names " + file + ", which has a byte-order mark: save it as ASCII, or as UTF-8 without one"
 		}
 	}
 	return "if the certificate is your own, name the file of who vouches for it in SSL_CERT_FILE"

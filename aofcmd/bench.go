@@ -76,7 +76,11 @@ func (a *app) benchCommand() *cobra.Command {
 	}
 	cmd.Flags().Var(&o.seconds, "seconds", "how long each row is measured")
 	cmd.Flags().Var(&o.size, "size", "the size of a record")
-	return a.jsonFlag(a.settingFlags(cmd, func(s *setting) bool { return s.key != coldKey && s.key != "local_age" }))
+	a.settingFlags(cmd, func(s *setting) bool { return s.key != coldKey && s.key != "local_age" })
+	for i := range serveSettings { // they have no effect here, and scripts may give them
+		cmd.Flags().Lookup(serveSettings[i].flag()).Hidden = true
+	}
+	return a.jsonFlag(cmd)
 }
 
 // seconds is the value of a flag that says how long; fractions are fine.

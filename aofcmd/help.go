@@ -58,13 +58,14 @@ func helpSettings(w io.Writer, shared *pflag.FlagSet) {
 	}
 }
 
-// ownFlags are the flags of a verb, without and with those for the settings of every store. For aof config these are its own.
+// ownFlags are the flags of a verb, without and with those for the settings of every store. For aof config these are its own, and for aof bench the one
+// that its example has.
 func ownFlags(cmd *cobra.Command) (own, shared *pflag.FlagSet) {
 	cmd.InitDefaultHelpFlag()
 	own, shared = pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	cmd.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
 		setting, is := f.Value.(*settingFlag)
-		if cmd.Name() != "config" && (f.Name == "config" || is && setting.setting.table == "") {
+		if cmd.Name() != "config" && (f.Name == "config" || is && setting.setting.table == "") && !(cmd.Name() == "bench" && f.Name == "hot-file-size") {
 			shared.AddFlag(f)
 			return
 		}

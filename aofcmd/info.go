@@ -43,7 +43,7 @@ With --json, the report has what ls prints about the stream, the files and packs
 segments prints them, and the limits as retention show prints them. The times are absent
 if there is no record, or replaced by times_problem if they cannot be read. The rates are
 absent if there is only one record, or less than a second between the first and the last.
-lag_records is present if a program has the store open:
+lag_records is absent if a program has the store open:
   {"dir":"d","snapshot":false,"name":"s","id":1,"created":"TIME","records":2,
    "first":1,"durable":2,"next":3,"bytes":96,"files":1,
    "warm_bytes":96,"cold_bytes":0,"packs":1,"newest":"TIME",

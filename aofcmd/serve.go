@@ -71,6 +71,7 @@ func (a *app) serveCommand() *cobra.Command {
 // serve opens the address, then the store, and gives both back in the opposite order.
 func (a *app) serve(ctx context.Context) error {
 	a.retains = true
+	a.out, a.err = a.aside(a.out), a.aside(a.err)
 	e, err := a.settle(ctx, true)
 	if err != nil {
 		return err
@@ -83,7 +84,6 @@ func (a *app) serve(ctx context.Context) error {
 		return usagef("name the bucket with --cold URL or AOF_COLD, and leave out hot_only", "upload_every is %s, and there is no bucket that packs are uploaded to", o.upload)
 	}
 	log := a.logger(o.level)
-	a.out = a.aside(a.out)
 	a.lockWait = o.lockWait
 	so := serve.Options{
 		Dir: a.dir, Listen: strings.TrimSuffix(o.listen, none), Cert: o.cert, Key: o.key, Tokens: o.tokens, Guests: o.guests, RemoteAdmin: o.remote,
@@ -237,7 +237,6 @@ func isTerminal(w io.Writer) bool {
 
 // logger writes to stderr: for people on a terminal, and for programs elsewhere.
 func (a *app) logger(level string) *slog.Logger {
-	a.err = a.aside(a.err)
 	var o slog.HandlerOptions
 	var l slog.Level
 	if l.UnmarshalText([]byte(level)) == nil {

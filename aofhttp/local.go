@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -72,6 +73,9 @@ func ServeLocal(dir string, h *Handler) (_ *Local, err error) {
 		Protocols: protocols, Handler: http.HandlerFunc(eased), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 130 * time.Second, MaxHeaderBytes: 64 << 10,
 		ConnContext: func(ctx context.Context, _ net.Conn) context.Context { return context.WithValue(ctx, ownerKey{}, true) },
 	}}
+	if h.o.Logger.Enabled(context.Background(), slog.LevelError) { // or package http writes to stderr, and waits for that
+		l.server.ErrorLog = slog.NewLogLogger(h.o.Logger.Handler(), slog.LevelError)
+	}
 	l.server.ConnState = l.conns.Note
 	go func() {
 		defer close(l.ended)

@@ -24,18 +24,20 @@ func MemoryLimit(sys fs.FS) int64 {
 		if len(fields) < 3 {
 			continue
 		}
-		root, file := "sys/fs/cgroup", "memory.max"
+		root, files := "sys/fs/cgroup", []string{"memory.max", "memory.high"} // beyond the second, the process is slowed down
 		switch {
 		case strings.Contains(","+fields[1]+",", ",memory,"):
-			root, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
+			root, files = "sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}
 		case fields[1] != "":
 			continue
 		}
 		// In a container the path can be that on the host, and the group is at the root then.
 		for at := path.Clean("/" + fields[2]); ; at = path.Dir(at) {
-			b, err := fs.ReadFile(sys, path.Join(root, at, file))
-			if n, bad := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64); err == nil && bad == nil && n > 0 {
-				limit = min(limit, n) // "max" is no number
+			for _, file := range files {
+				b, err := fs.ReadFile(sys, path.Join(root, at, file))
+				if n, bad := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64); err == nil && bad == nil && n > 0 {
+					limit = min(limit, n) // "max" is no number
+				}
 			}
 			if at == "/" {
 				break

@@ -1,8 +1,10 @@
 package serve
 
 import (
+	"bytes"
 	"crypto/tls"
 	"fmt"
+	"os"
 	"sync"
 	"time"
 
@@ -21,10 +23,7 @@ type certificate struct {
 const sayAgain = 24 * time.Hour // what nobody has mended
 
 func openCertificate(o *Options) (*certificate, error) {
-	read := func() (*tls.Certificate, error) {
-		c, err := tls.LoadX509KeyPair(o.Cert, o.Key)
-		return &c, err
-	}
+	read := func() (*tls.Certificate, error) { return loadPair(o.Cert, o.Key) }
 	say := func(err error) {
 		o.Logger.Error("the certificate cannot be read, and the one before goes on", "error", err)
 	}
@@ -35,6 +34,32 @@ func openCertificate(o *Options) (*certificate, error) {
 	c := &certificate{files: files, o: o}
 	_, _ = c.get(nil)
 	return c, nil
+}
+
+// loadPair reads a certificate and its key.
+func loadPair(certFile, keyFile string) (*tls.Certificate, error) {
+	cert, err := readPEM(certFile)
+	if err != nil {
+		return nil, err
+	}
+	key, err := readPEM(keyFile)
+	if err != nil {
+		return nil, err
+	}
+	c, err := tls.X509KeyPair(cert, key)
+	if err != nil && (bytes.Contains(key, []byte("BEGIN ENCRYPTED PRIVATE KEY")) || bytes.Contains(key, []byte("Proc-Type: 4,ENCRYPTED"))) {
+		err = fmt.Errorf("the key in %s has a passphrase, and nobody is there to type it. `openssl pkey -in %[1]s -out NEW` writes it without", keyFile)
+	}
+	return &c, err
+}
+
+// readPEM reads a file without the byte-order marks that editors begin with. A chain that was put together from such files has several.
+func readPEM(file string) ([]byte, error) {
+	text, err := os.ReadFile(file)
+	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
+		return nil, fmt.Errorf("%s is in UTF-16. `iconv -f UTF-16 -t ASCII` makes PEM of it", file)
+	}
+	return bytes.ReplaceAll(text, []byte("\ufeff"), nil), err
 }
 
 // get is the GetCertificate of a tls.Config.

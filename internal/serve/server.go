@@ -32,7 +32,7 @@ import (
 
 const (
 	headerWait = 10 * time.Second
-	idleWait   = 130 * time.Second // longer than proxies keep a connection: they would meet one that is closed
+	idleWait   = 620 * time.Second // longer than proxies keep a connection, Google's for 600 s: they would meet one that is closed
 	mostHeader = 64 << 10
 )
 
