@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"os"
+	"strings"
 	"time"
 
 	cdx "github.com/CycloneDX/cyclonedx-go"
@@ -35,7 +36,7 @@ func billOfMaterials(src *source, version, program string, modules []*linked) ([
 }
 
 func component(m *linked) cdx.Component {
-	url := "pkg:golang/" + m.path + "@" + m.version
+	url := "pkg:golang/" + strings.ToLower(m.path) + "@" + m.version // as the specification of these URLs wants it
 	licences := make(cdx.Licenses, len(m.licences))
 	for i, id := range m.licences {
 		licences[i].License = &cdx.License{ID: id}

@@ -403,7 +403,7 @@ func TestEachDebianPackageHasTheProgramOfItsArchitecture(t *testing.T) {
 			if texts := read(t, filepath.Join(dir, "usr/share/doc/aof/copyright")); !strings.Contains(texts, "Apache License") || !strings.Contains(texts, "\ngithub.com/spf13/cobra ") {
 				t.Error("the licences are missing")
 			}
-			for _, name := range []string{"man/man1/aof-append.1.gz", "bash-completion/completions/aof", "zsh/vendor-completions/_aof", "fish/vendor_completions.d/aof.fish", "doc/aof/aof.cdx.json"} {
+			for _, name := range []string{"man/man1/aof-append.1.gz", "bash-completion/completions/aof", "zsh/vendor-completions/_aof", "fish/vendor_completions.d/aof.fish", "doc/aof/aof.cdx.json", "aof/alerts.yml", "aof/dashboard.json"} {
 				if read(t, filepath.Join(dir, "usr/share", name)) == "" {
 					t.Errorf("%s is empty", name)
 				}
