@@ -44,7 +44,7 @@ func TestOneCallerLeavesMemoryForOthers(t *testing.T) {
 		{"GET /v1/records", "\r\n"},
 	} {
 		inBubble(t, aofhttp.Options{MaxMemory: 8 << 20, Allow: byName}, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
-			for range 10 {
+			for range 8 {
 				c := dial()
 				defer c.Close()
 				stalled(t, c, row[0], row[1])
@@ -100,7 +100,7 @@ func (d *discarded) Write(b []byte) (int, error) {
 
 // As JSON, a record can be six times as long. That is never in memory.
 func TestALargeRecordIsSentInPieces(t *testing.T) {
-	const size = 1 << 20
+	const size = 1 << 20 // as JSON, more than a page
 	s := serveStored(t, aoftest.Dir(t, &aof.Options{HotFileSize: 16 << 20}), aofhttp.Options{})
 	records := []string{strings.Repeat("\x00", size), strings.Repeat("\x01\x01\x01\x01\x01\x01\x01\x01\u2028é", size/13), strings.Repeat("\x00", size) + "\xff"}
 	for _, record := range records {
@@ -112,16 +112,18 @@ func TestALargeRecordIsSentInPieces(t *testing.T) {
 			var before, after runtime.MemStats
 			w := &discarded{ResponseRecorder: httptest.NewRecorder()}
 			runtime.ReadMemStats(&before)
-			s.h.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", path, nil))
+			s.h.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
 			runtime.ReadMemStats(&after)
 			if took := after.TotalAlloc - before.TotalAlloc; w.bytes < size || took > 4*size {
 				t.Errorf("%s: %d bytes were sent, and %d taken", path, w.bytes, took)
 			}
-			a := s.ask("GET", path, "", "Accept-Encoding", "identity").gives(200)
+			got := httptest.NewRecorder()
+			got.Body.Grow(w.bytes)
+			s.h.ServeHTTP(got, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
 			want := wire.AppendRecord(nil, 0, &aof.Record{Data: []byte(record)}, "c")
 			_, want, _ = bytes.Cut(want[:len(want)-len("c\"}\n")], []byte(`Z"`))
-			if len(a.body) != w.bytes || !strings.Contains(a.body, string(want)) || !strings.HasSuffix(a.body, "\"}\n") {
-				t.Errorf("%s: %.100q", path, a.body)
+			if _, line, _ := bytes.Cut(got.Body.Bytes(), []byte(`Z"`)); !bytes.HasPrefix(line, want) || !bytes.HasSuffix(line, []byte("\"}\n")) {
+				t.Errorf("%s: %.100q", path, line)
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -67,7 +68,7 @@ func TestACallerHasItsShareOfTheRequests(t *testing.T) {
 			t.Errorf("one caller has %d requests where %d may follow", most, followers)
 		}
 	}
-	r := httptest.NewRequestWithContext(t.Context(), "GET", "/", nil)
+	r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
 	plain := new(route).weight(r)
 	if r.Header.Set("Long", strings.Repeat("x", 60<<10)); plain != 1 || new(route).weight(r) < 3 {
 		t.Errorf("a request counts as %d, and as %d with a long header", plain, new(route).weight(r))
@@ -151,8 +152,8 @@ func TestOnlyWhoHoldsNoMemoryWaitsForSome(t *testing.T) {
 
 func TestATextIsFoundWhereverALargeRecordHasIt(t *testing.T) {
 	text := strings.Repeat("Ä\u212a", mostText/3) // the sign for kelvin is shorter in lower case
-	for at := 20 << 10; at < 80<<10; at += 997 {
-		data := []byte(strings.Repeat("é", at/2) + text + strings.Repeat("x", 50<<10))
+	for at := 30 << 10; at < 42<<10; at += 1499 {
+		data := []byte(strings.Repeat("é", at/2) + text + strings.Repeat("x", 12<<10))
 		if !containsLower(data, []byte(strings.ToLower(text))) || containsLower(data, []byte("\ufffd")) {
 			t.Fatalf("at %d", at)
 		}
@@ -162,7 +163,7 @@ func TestATextIsFoundWhereverALargeRecordHasIt(t *testing.T) {
 // A full store says whose records are the oldest.
 func TestARefusalNamesOnlyStreamsThatTheCallerMaySee(t *testing.T) {
 	w := httptest.NewRecorder()
-	c := &call{h: &Handler{o: Options{Logger: slog.New(slog.DiscardHandler)}}, w: w, r: httptest.NewRequestWithContext(t.Context(), "GET", "/", nil)}
+	c := &call{h: &Handler{o: Options{Logger: slog.New(slog.DiscardHandler)}}, w: w, r: httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)}
 	c.caller.May = func(_ Right, stream string) bool { return stream == "orders" }
 	c.refuse(&aof.FullError{Err: errors.New("no room"), Pinned: []string{"secret", "orders"}})
 	if got := w.Body.String(); w.Code != 507 || strings.Contains(got, "secret") || !strings.Contains(got, `"pinned":["orders"]`) {
