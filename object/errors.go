@@ -73,12 +73,14 @@ func Refused(err error) bool {
 	return false
 }
 
-// The codes of errors that come from no server.
+// The codes of errors for which no server has a code of its own.
 const (
 	CodeNoCredentials = "NoCredentials" // none were found, so no server was asked
 	CodeNotTrusted    = "NotTrusted"    // the certificate of the server is not one that this machine trusts
 	CodeMarked        = "Marked"        // the server takes an object for existing that was deleted; see Probe.MarksCount
 	CodeNoHost        = "NoHost"        // no host has the name of the bucket in front of the endpoint's
+	CodeTooLarge      = "TooLarge"      // status 413, mostly from a proxy in front of the server
+	CodeNoRoom        = "NoRoom"        // status 507
 )
 
 // Error is the error that a Store returns.

@@ -317,8 +317,8 @@ var advice = map[string]string{
 	"InvalidAccessKeyId":                 "the server does not know this access key: check the credentials, and that they are for this server",
 	"XAdminUserNotFound":                 "the server does not know this access key: check the credentials, and that they are for this server",
 	"SignatureDoesNotMatch":              "the secret key is not the one of this access key, or something on the way changes requests",
-	"ExpiredToken":                       "the credentials have expired: renew them",
-	"InvalidToken":                       "the session token is not valid: renew the credentials",
+	"ExpiredToken":                       "the credentials have expired: " + renew,
+	"InvalidToken":                       "the session token is not valid: " + renew,
 	"RequestTimeTooSkewed":               "the clocks of this machine and of the server differ by more than the server allows: correct this one",
 	"AuthorizationHeaderMalformed":       "the bucket is in another region: set region= in the URL to the one the message names",
 	"PermanentRedirect":                  "the bucket is in another region: set region= in the URL to the bucket's",
@@ -333,10 +333,21 @@ var advice = map[string]string{
 	"InvalidRequest":     unfit,
 	"InvalidObjectState": archived,
 	CodeNotTrusted: "this machine does not trust the certificate of the server: correct the host in the endpoint, or name the authority " +
-		"that signed the certificate in AWS_CA_BUNDLE",
+		"that signed the certificate in AWS_CA_BUNDLE, which is read when the program starts",
+
+	CodeTooLarge:     tooLarge,
+	"EntityTooLarge": tooLarge,
+
+	CodeNoRoom:                       noRoom,
+	"QuotaExceeded":                  noRoom,
+	"XMinioStorageFull":              noRoom,
+	"XMinioAdminBucketQuotaExceeded": noRoom,
 }
 
 const (
+	renew    = "renew them. Those in the shared files are read again by themselves, and those in the environment need a restart"
+	noRoom   = "the bucket has no room: raise its quota, or free space on the disk behind it"
+	tooLarge = "the server, or a proxy in front of it, takes only small objects: lift its limit on the size of requests, which is client_max_body_size in nginx"
 	unfit    = "the server does not offer something that a log needs: use another service, or a newer version of this server"
 	archived = "the object is in an archive: restore it from there, and exempt the prefix of the store from the rule that archives objects"
 )
@@ -358,6 +369,8 @@ func Advice(err error) string {
 	switch {
 	case errors.Is(err, syscall.EROFS):
 		return "this program may only read the directory: look whether its disk is mounted read-only. A service of systemd also needs its unit to name the directory in ReadWritePaths"
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		return noRoom
 	case errors.As(err, &disk) && disk.Advice() != "":
 		return disk.Advice()
 	case errors.Is(err, fs.ErrPermission):

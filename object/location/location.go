@@ -99,6 +99,9 @@ func directory(u *url.URL) (string, error) {
 	for name := range u.Query() {
 		return "", setting.Unknown(name, nil)
 	}
+	if home, err := os.UserHomeDir(); u.Host == "~" && err == nil {
+		return "", fmt.Errorf("only a shell knows ~: want file:///%s%s", strings.TrimPrefix(filepath.ToSlash(home), "/"), u.Path)
+	}
 	if u.Host != "" && u.Host != "localhost" || u.User != nil {
 		below, err := filepath.Abs(u.Host + u.Path)
 		if err != nil {

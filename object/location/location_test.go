@@ -89,3 +89,11 @@ func TestURLsThatAreRefused(t *testing.T) {
 		t.Errorf("a directory below a file: %v, %v", s, err)
 	}
 }
+
+func TestATildeIsAnsweredWithTheHomeDirectory(t *testing.T) {
+	t.Setenv("HOME", "/home/ann")
+	t.Setenv("USERPROFILE", "/home/ann")
+	if err := location.Check("file://~/backup"); err == nil || !strings.HasSuffix(err.Error(), "want file:///home/ann/backup") {
+		t.Errorf("got %v", err)
+	}
+}

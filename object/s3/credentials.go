@@ -27,9 +27,10 @@ const readAgain = 10 * time.Second
 func (c *credentials) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	from, due := c.present()
 	found, err := from.Retrieve(ctx)
-	if due && (err != nil || strings.HasPrefix(found.Source, "SharedConfigCredentials")) {
-		if again, failed := c.load(ctx); failed == nil { // else it is just being written
-			found, err = again.Retrieve(ctx)
+	if due && (err != nil || isShared(found)) {
+		// A file that is just being written has no keys. The role of the machine must not take their place.
+		if again, renewed, failed := c.reload(ctx); failed == nil && (err != nil || isShared(renewed)) {
+			found, err = renewed, nil
 			c.mu.Lock()
 			c.from = again
 			c.mu.Unlock()
@@ -39,6 +40,16 @@ func (c *credentials) Retrieve(ctx context.Context) (aws.Credentials, error) {
 		err = &credentialsError{err}
 	}
 	return found, err
+}
+
+func isShared(c aws.Credentials) bool { return strings.HasPrefix(c.Source, "SharedConfigCredentials") }
+
+// reload looks anew for where credentials come from, and asks there.
+func (c *credentials) reload(ctx context.Context) (from aws.CredentialsProvider, found aws.Credentials, err error) {
+	if from, err = c.load(ctx); err == nil {
+		found, err = from.Retrieve(ctx)
+	}
+	return from, found, err
 }
 
 // present is where the credentials come from, and whether it is time to read them again.

@@ -15,6 +15,7 @@ func TestRenewedKeysAreUsed(t *testing.T) {
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file)
 	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
 	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	write := func(key string) {
 		if err := os.WriteFile(file, fmt.Appendf(nil, "[default]\naws_access_key_id = %s\naws_secret_access_key = x\n", key), 0o600); err != nil {
 			t.Fatal(err)
@@ -26,8 +27,12 @@ func TestRenewedKeysAreUsed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, want := range []string{"old", "new"} {
-			write(want)
+		for i, want := range []string{"old", "old", "new"} {
+			if write(want); i == 1 { // it is just being written
+				if err := os.Truncate(file, 0); err != nil {
+					t.Fatal(err)
+				}
+			}
 			<-time.After(readAgain)
 			got, err := st.client.Options().Credentials.Retrieve(t.Context())
 			if err != nil || got.AccessKeyID != want {

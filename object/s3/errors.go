@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -51,6 +52,9 @@ var kindOfCode = map[string]error{
 	"XMinioAdminBucketQuotaExceeded": object.ErrUnavailable, // 400
 }
 
+// codeOfStatus has the answers whose status says it all. Proxies give them with a page for people, and no code.
+var codeOfStatus = map[int]string{http.StatusRequestEntityTooLarge: object.CodeTooLarge, http.StatusInsufficientStorage: object.CodeNoRoom}
+
 // failed turns an error of the client into one of a Store.
 func (w *watcher) failed(op, key string, err error, opts object.PutOptions) error {
 	if outer := w.outer.Err(); outer != nil {
@@ -67,6 +71,9 @@ func (w *watcher) failed(op, key string, err error, opts object.PutOptions) erro
 	status := statusOf(err)
 	e.Kind = kindOf(e.Code, status, err)
 	e.RetryAfter = retryAfter(err)
+	if code, said := codeOfStatus[status]; said && kindOfCode[e.Code] == nil {
+		e.Code = code
+	}
 	if e.Code == "" && untrusted(err) {
 		e.Code = object.CodeNotTrusted
 	}
@@ -109,10 +116,13 @@ func (e *answer) Error() string {
 		said   smithy.APIError
 		known  s3.ResponseError
 		unsent *url.Error
+		got    *smithyhttp.ResponseError
 	)
-	switch {
+	switch status := statusOf(e.err); {
+	case status == http.StatusRequestEntityTooLarge && errors.As(e.err, &got):
+		return fmt.Sprintf("%.60q answers with status %d: the object is too large", cmp.Or(got.Response.Header.Get("Server"), "the server"), status)
 	case errors.As(e.err, &said) && said.ErrorMessage() != "" && errors.As(e.err, &known):
-		return fmt.Sprintf("%s (status %d, request %s, host %s)", said.ErrorMessage(), statusOf(e.err), known.ServiceRequestID(), known.ServiceHostID())
+		return fmt.Sprintf("%s (status %d, request %s, host %s)", said.ErrorMessage(), status, known.ServiceRequestID(), known.ServiceHostID())
 	case errors.As(e.err, &unsent):
 		return unsent.Err.Error() // the rest repeats the URL
 	}

@@ -21,6 +21,7 @@ import (
 	"io"
 	"iter"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -282,6 +283,29 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 
 // List implements object.Store.
 func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[object.Info, error] {
+	if !strings.HasSuffix(s.cfg.Bucket, "--x-s3") {
+		return s.list(ctx, prefix)
+	}
+	return func(yield func(object.Info, error) bool) { // a bucket of S3 Express lists in no order
+		var all []object.Info
+		for info, err := range s.list(ctx, prefix) {
+			if err != nil {
+				yield(info, err)
+				return
+			}
+			all = append(all, info)
+		}
+		slices.SortFunc(all, func(a, b object.Info) int { return strings.Compare(a.Key, b.Key) })
+		for _, info := range all {
+			if !yield(info, nil) {
+				return
+			}
+		}
+	}
+}
+
+// list yields objects in the order of the server.
+func (s *Store) list(ctx context.Context, prefix string) iter.Seq2[object.Info, error] {
 	return func(yield func(object.Info, error) bool) {
 		if err := object.CheckPrefix(prefix); err != nil {
 			yield(object.Info{}, err)

@@ -1,0 +1,61 @@
+package s3_test
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/aof2/aof/object"
+	"github.com/aof2/aof/object/s3"
+)
+
+// A put that is refused for its size, or for want of room, says who refused it, and the advice is about that limit.
+func TestALimitIsNamed(t *testing.T) {
+	const page = "<html>\r\n<head><title>413 Request Entity Too Large</title></head>\r\n<body>\r\n<hr><center>nginx</center>\r\n</body>\r\n</html>\r\n"
+	for _, row := range []struct {
+		status     int
+		body, says string
+	}{
+		{413, page, `"nginx/1.26" answers with status 413: the object is too large`},
+		{413, "", "client_max_body_size"},
+		{400, "<Error><Code>EntityTooLarge</Code></Error>", "takes only small objects"},
+		{403, "<Error><Code>QuotaExceeded</Code></Error>", "raise its quota"},
+		{507, "", "the bucket has no room"},
+	} {
+		st, _ := open(t, s3.Config{}, func(*http.Request) (*http.Response, error) {
+			return response(row.status, row.body, "Server", "nginx/1.26"), nil
+		})
+		_, err := st.Put(ctx, "packs/1", object.Bytes([]byte("pack")), object.PutOptions{})
+		if err == nil || !strings.Contains(err.Error()+object.Advice(err), row.says) {
+			t.Errorf("status %d: %v; advice: %s", row.status, err, object.Advice(err))
+		}
+	}
+}
+
+func TestABucketOfS3ExpressIsListedInOrder(t *testing.T) {
+	environment(t)
+	t.Setenv("AWS_S3_DISABLE_EXPRESS_SESSION_AUTH", "true")
+	w := &wire{answer: func(r *http.Request) (*http.Response, error) {
+		page := "<Contents><Key>b</Key></Contents><IsTruncated>true</IsTruncated><NextContinuationToken>on</NextContinuationToken>"
+		if r.URL.Query().Has("continuation-token") {
+			page = "<Contents><Key>c</Key></Contents><Contents><Key>a</Key></Contents>"
+		}
+		return response(200, "<ListBucketResult>"+page+"</ListBucketResult>"), nil
+	}}
+	st, err := s3.Open(ctx, s3.Config{Bucket: "logs--use1-az4--x-s3", Region: "us-east-1", Transport: w})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer st.Close()
+	var keys []string
+	for info, err := range st.List(ctx, "") {
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys = append(keys, info.Key)
+	}
+	if !slices.Equal(keys, []string{"a", "b", "c"}) {
+		t.Errorf("got %q", keys)
+	}
+}
