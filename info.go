@@ -233,6 +233,9 @@ type Stats struct {
 	// UploadErr says why packs are not being uploaded at present, or why uploaded ones cannot be
 	// evicted; nil if nothing prevents it.
 	UploadErr error
+	// ReadErr and ListErr say why the bucket could not be read and listed when that was last tried, for an hour. EraseErr says why objects stay
+	// that nobody needs. Each is nil once a request of its own kind has succeeded.
+	ReadErr, ListErr, EraseErr error
 	// BucketSeen is when the bucket last showed that it is there and this store's; zero if it has not since Open. While nothing is
 	// uploaded, only CheckBucket asks it.
 	BucketSeen time.Time

@@ -38,6 +38,9 @@ func (s *Store) Stats() Stats {
 		st.UploadTime, st.HydrateTime = histogram(m.Took(mover.Upload)), histogram(m.Took(mover.Hydrate))
 		st.UploadErr, st.Bucket = s.uploadErr(), true
 		st.BucketSeen, _ = m.Met()
+		read, list := m.Bucket.Packs.Failures()
+		_, erase := m.Trouble()
+		st.ReadErr, st.ListErr, st.EraseErr = translate(read), translate(list), translate(erase)
 	}
 	s.ledger.Read(func(c *catalog.Catalog) {
 		st.Streams, st.Packs = c.Len(), c.PackCount()

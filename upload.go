@@ -95,7 +95,8 @@ func (s *Store) uploadErr() error {
 		return nil
 	}
 	_, away := m.Met()
-	return translate(cmp.Or(m.Fenced(), m.Trouble(), away, m.Bound()))
+	trouble, _ := m.Trouble()
+	return translate(cmp.Or(m.Fenced(), trouble, away, m.Bound()))
 }
 
 // CheckBucket finds out whether the bucket is there and still this store's. Otherwise the store finds that out when it has something to upload,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -220,4 +221,45 @@ func ignoreAway(err error) error {
 		return nil
 	}
 	return err
+}
+
+// Each kind of request can fail alone. That another kind works does not clear its error, and that it fails keeps no other kind from working.
+func TestWhatABucketCanDoIsJudgedApart(t *testing.T) {
+	for op, failed := range map[objecttest.Op]int{objecttest.Put: 0, objecttest.Get: 1, objecttest.List: 2, objecttest.Delete: 3} {
+		synctest.Test(t, func(t *testing.T) {
+			bucket := objecttest.NewMemory()
+			_, s, st := active(t, cold(bucket))
+			use := func(name string) (errs [4]error) {
+				fill(t, create(t, s, name), 10, 100)
+				for range 12 { // more failures than make a bucket count as away
+					_ = s.Upload(ctx)
+				}
+				_, _ = s.Verify(ctx, aof.VerifyOptions{Cold: true})
+				_, _ = s.MissingObjects(ctx)
+				expect(t, "delete", s.DeleteStream(ctx, name), nil)
+				_ = s.Upload(ctx)
+				<-time.After(10 * time.Minute)
+				synctest.Wait()
+				now := s.Stats()
+				return [4]error{now.UploadErr, now.ReadErr, now.ListErr, now.EraseErr}
+			}
+			fill(t, st, 10, 100)
+			expect(t, "upload", s.Upload(ctx), nil)
+			bucket.SetScript(func(r objecttest.Request) (f objecttest.Fault) {
+				if r.Op == op && (op == objecttest.Put || strings.HasPrefix(r.Key, "packs/")) {
+					f.Kind = objecttest.Deny
+				}
+				return f
+			})
+			for i, err := range use("first") {
+				if (err != nil) != (i == failed) {
+					t.Errorf("%v is denied, and error %d is %v", op, i, err)
+				}
+			}
+			bucket.SetScript(nil)
+			if errs := use("second"); errs != [4]error{} {
+				t.Errorf("%v is allowed again: %v", op, errs)
+			}
+		})
+	}
 }

@@ -237,7 +237,8 @@ type trouble struct {
 const troubled = 5 * time.Minute
 
 // Trouble is LastFailure for who watches: that somebody has it tried again each second does not make it well.
-func (s *shared) Trouble() error {
+// erasing is the same of objects that nobody needs.
+func (s *shared) Trouble() (uploading, erasing error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	met := s.mu.errs
@@ -246,7 +247,7 @@ func (s *shared) Trouble() error {
 			met[k] = t.err
 		}
 	}
-	return firstOf(&met)
+	return firstOf(&met), met[Erase]
 }
 
 func firstOf(errs *[moves]error) error {

@@ -27,6 +27,7 @@ func (t *Tier) Absent(ctx context.Context, want []Known) (missing []Missing, err
 	ctx, done := t.within(ctx)
 	defer done()
 	sizes, err := Sizes(ctx, t.objects)
+	t.remote.lists.note(ctx, err)
 	if err != nil {
 		return nil, err
 	}

@@ -77,6 +77,8 @@ type remote struct {
 	patience Patience
 	random   func() uint64
 	counters Counters
+	reads    ability
+	lists    ability
 	mu       struct {
 		sync.Mutex
 		failures int // since the last answer
@@ -164,7 +166,8 @@ func (r *remote) once(ctx context.Context, q request) error {
 		return err
 	}
 	q.counter.Failed.Add(1)
-	if q.counter == &r.counters.Delete && !a.knock { // something on the way may drop these alone, and no upload depends on them
+	// Something on the way may drop deletes alone, and no upload depends on them. A bucket that refuses a put may still be read.
+	if (q.counter == &r.counters.Delete || q.counter == &r.counters.Put && errors.Is(err, object.ErrDenied)) && !a.knock {
 		r.settle(a, nil, false)
 	} else {
 		r.settle(a, err, false)
@@ -299,6 +302,7 @@ func (r *remote) get(ctx context.Context, key string, b []byte, off int64) (n in
 			n, size, err = r.getOnce(ctx, key, b, off)
 			return err
 		}})
+		r.reads.note(ctx, err)
 		ends := errors.Is(err, object.ErrRange)
 		if !ends && !errors.Is(err, object.ErrNotFound) {
 			return n, size, err
