@@ -2,15 +2,18 @@ package aofcmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/checkup"
+	"github.com/aof2/aof/object/location"
 )
 
 const infoStoreHelp = `
@@ -22,6 +25,8 @@ hydrated, and how long work took, is known only to the program that uses the sto
 
 "only here" (with a bucket) are the records that the bucket does not have. They include
 those of the open file, which is uploaded when it is full, or by aof upload.
+info does not ask the bucket whether it still has the others: aof verify --objects does.
+It only says if the directory of a bucket is not there, with --json as bucket_gone.
 
 "to clear" are packs that still hold deleted or trimmed records next to others. When
 deleted_age is over they are rewritten without them, one after the other; packs that are
@@ -41,7 +46,7 @@ bucket, and full, which says why there is no room, if there is some:
    "only_here_records":12,"queues":{"seal":{"waiting":0},"cut":{"waiting":1,"oldest_seconds":12.5},
    "upload":{"waiting":0},"erase":{"waiting":0}},"clear_packs":1,"clear_bytes":9000,
    "clear_since":"2026-12-20T03:49:07Z","full":"why","pinned_by":["s"],
-   "packs_pinned_by":["t"]}`
+   "packs_pinned_by":["t"],"bucket_gone":"/mnt/bucket"}`
 
 type storeReport struct {
 	viewReport
@@ -50,6 +55,7 @@ type storeReport struct {
 	Files   int   `json:"files"`
 	tiersReport
 	OnlyHere *uint64      `json:"only_here_records,omitempty"` // durable, and not in the bucket; absent when there is none
+	Gone     string       `json:"bucket_gone,omitempty"`       // the directory to which packs were uploaded, if it is not there
 	Queues   queuesReport `json:"queues"`
 	clearReport
 	Full    string   `json:"full,omitempty"`  // why no further file of the journal can be made
@@ -122,7 +128,9 @@ func (a *app) infoStore(v *aof.View) error {
 		}
 	}
 	if n, uploads := onlyHere(v); uploads || a.settings.given.cold != "" {
-		r.OnlyHere = &n
+		if r.OnlyHere = &n; uploads {
+			r.Gone = goneDirectory(a.settings.given.cold)
+		}
 	}
 	var full *aof.FullError
 	if err := v.Full(); errors.As(err, &full) {
@@ -153,7 +161,7 @@ func (a *app) infoStore(v *aof.View) error {
 			}
 		}
 		if r.OnlyHere != nil {
-			rows = append(rows, "only here\t"+onlyHereText(*r.OnlyHere, v.Recovery()))
+			rows = append(rows, "only here\t"+r.onlyHereText(v.Recovery()))
 		}
 		table(w, rows...)
 	})
@@ -209,14 +217,32 @@ func onlyHere(v *aof.View) (records uint64, uploads bool) {
 	return records, uploads
 }
 
-func onlyHereText(records uint64, r aof.Recovery) string {
+func (r *storeReport) onlyHereText(found aof.Recovery) string {
+	records := *r.OnlyHere
 	switch {
+	case r.Gone != "":
+		return "not known: the bucket is not there. Mount " + r.Gone + ", or give it its name back"
 	case records == 0:
-		return "none: every record was put into the bucket"
-	case lostThread(r):
+		return "none: every record was put into the bucket; `aof verify --objects` asks whether it is still there"
+	case lostThread(found):
 		return plural(records, "record") + " would be lost with the disk; nothing is uploaded any more, and `aof backup` saves them"
 	}
 	return plural(records, "record") + " would be lost with the disk; `aof upload` puts them into the bucket"
+}
+
+// goneDirectory is the directory that the URL of a bucket names, if it is not there.
+func goneDirectory(url string) string {
+	if !strings.HasPrefix(url, "file:") {
+		return ""
+	}
+	bucket, err := location.OpenExisting(context.Background(), url)
+	if err == nil {
+		_ = bucket.Close() // nothing was done with it
+	}
+	if gone := (*fs.PathError)(nil); errors.Is(err, fs.ErrNotExist) && errors.As(err, &gone) {
+		return gone.Path
+	}
+	return ""
 }
 
 // text tells what waits, in a line.

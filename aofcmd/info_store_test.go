@@ -102,13 +102,21 @@ func TestInfoTellsWhatTheBucketDoesNotHave(t *testing.T) {
 	if got := decode[storeReport](t, c.ok("info", "--json")); got.OnlyHere != nil {
 		t.Errorf("there is no bucket: %d", *got.OnlyHere)
 	}
-	settings := fmt.Appendf(nil, "cold = %q\n", fileURL(filepath.Join(t.TempDir(), "bucket")))
+	bucket := filepath.Join(t.TempDir(), "bucket")
+	settings := fmt.Appendf(nil, "cold = %q\n", fileURL(bucket))
 	if err := os.WriteFile(filepath.Join(c.dir, configName), settings, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c.wantText(c.ok("info"), "\nto upload  none\n", "\nonly here  10 records would be lost with the disk; `aof upload`")
 	c.ok("upload")
-	c.wantText(c.ok("info"), "\nonly here  none: every record was put into the bucket\n")
+	c.wantText(c.ok("info"), "\nonly here  none: every record was put into the bucket; `aof verify --objects` asks")
+	if err := os.Rename(bucket, bucket+".away"); err != nil {
+		t.Fatal(err)
+	}
+	c.wantText(c.ok("info"), "\nonly here  not known: the bucket is not there. Mount "+bucket)
+	if err := os.Rename(bucket+".away", bucket); err != nil {
+		t.Fatal(err)
+	}
 	c.okPipe("one more\n", "append", "orders")
 	c.okPipe("a\nb\n", "append", "others")
 	c.ok("trim", "orders", "--before", "5")

@@ -108,7 +108,10 @@ func (o *onlooker) look(ctx context.Context, s *sight) error {
 		return err
 	}
 	s.before, s.now = s.now, now
-	if now.Sample > s.after || s.after == 0 || now.Started != s.before.Started {
+	if now.Started != s.before.Started { // it was started again, or its clock was set
+		s.hour, s.after = nil, 0
+	}
+	if now.Sample > s.after || s.after == 0 {
 		var got wire.History
 		err := o.ask(ctx, fmt.Sprintf("/v1/history?after=%d", s.after), &got)
 		var none *aofhttp.Problem
@@ -124,7 +127,7 @@ func (o *onlooker) look(ctx context.Context, s *sight) error {
 func (a *app) top(ctx context.Context) error {
 	o := a.newOnlooker()
 	defer o.client.CloseIdleConnections()
-	s := &sight{where: o.where, width: topWidth}
+	s := &sight{where: o.where}
 	if err := o.look(ctx, s); err != nil {
 		return a.explainTop(ctx, err)
 	}
@@ -135,6 +138,7 @@ func (a *app) top(ctx context.Context) error {
 	if _, err := io.WriteString(a.out, "\x1b[2J"); err != nil {
 		return outputError(err)
 	}
+	s.width = topWidth
 	tick := time.NewTicker(topEvery)
 	defer tick.Stop()
 	for {

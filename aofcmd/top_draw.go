@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/aof2/aof/internal/wire"
 )
@@ -14,7 +15,7 @@ import (
 // sight is what aof top shows.
 type sight struct {
 	where   string
-	width   int // of the terminal
+	width   int // of the terminal, 0 if it is none
 	now     wire.Now
 	before  wire.Now      // two seconds earlier; without a time at first
 	hour    []wire.Sample // the oldest first
@@ -70,15 +71,13 @@ func (s *sight) draw(w io.Writer) {
 	if s.silent != "" {
 		fmt.Fprintf(w, "NO ANSWER  %s\n\n", s.silent)
 	}
-	if len(n.Findings) == 0 {
+	if len(n.Findings) == 0 && s.silent == "" {
 		fmt.Fprint(w, "All is well.\n")
 	}
 	for _, f := range n.Findings {
-		fmt.Fprintf(w, "%s\n", f.What)
-		if f.Why != "" {
-			fmt.Fprintf(w, "  %s\n", f.Why)
-		}
-		fmt.Fprintf(w, "  %s\n", f.Do)
+		s.say(w, "", f.What)
+		s.say(w, "  ", f.Why)
+		s.say(w, "  ", f.Do)
 	}
 	fmt.Fprintln(w)
 	records, bytes, p99 := s.speed()
@@ -100,6 +99,21 @@ func (s *sight) draw(w io.Writer) {
 		rows = append(rows, fmt.Sprintf("%s\t%s\t%d", quoteName(st.Name), rate, st.Records))
 	}
 	table(w, rows...)
+}
+
+// say writes a text, if there is one. On a terminal it goes on in further lines, because its end is what to do.
+func (s *sight) say(w io.Writer, indent, text string) {
+	line := ""
+	for word := range strings.FieldsSeq(text) {
+		if line != "" && s.width > 0 && utf8.RuneCountInString(indent+line+word) > s.width {
+			fmt.Fprintln(w, indent+strings.TrimSpace(line))
+			line = ""
+		}
+		line += word + " "
+	}
+	if line != "" {
+		fmt.Fprintln(w, indent+strings.TrimSpace(line))
+	}
 }
 
 // speed is how many records and bytes came in a second since the last look, or by the server's word if this is the first one, "-" if that does
@@ -131,7 +145,7 @@ func (s *sight) drawRoom(w io.Writer) {
 	level("disk", n.DiskSize-n.DiskFree, n.DiskSize)
 	table(w, rows...)
 	if n.FullSeconds > 0 {
-		fmt.Fprintf(w, "full in %s, if it goes on as in the last hour\n", spanText(lasting(n.FullSeconds), time.Minute))
+		fmt.Fprintf(w, "full in %s, if it goes on like this\n", spanText(lasting(n.FullSeconds), time.Minute))
 	}
 	switch {
 	case !n.Bucket:

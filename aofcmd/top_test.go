@@ -83,3 +83,16 @@ func TestTopSaysWhatIsNotKnown(t *testing.T) {
 	s.before, s.now.Started = wire.Now{Time: ago(1), Started: ago(40)}, ago(1) // it was started again since, and counts anew
 	draws("12/s")
 }
+
+// A narrow terminal gets all of the advice, and nothing is well of a server that does not answer.
+func TestTopSaysNeitherLessNorMore(t *testing.T) {
+	var b bytes.Buffer
+	s := &sight{width: 20, now: wire.Now{Findings: []wire.Finding{{What: "It is full.", Do: "Remove or move other files at once."}}}}
+	if err := s.show(&b); err != nil || !strings.Contains(b.String(), "  Remove or move\x1b[K\n  other files at\x1b[K\n  once.") {
+		t.Errorf("got %q, %v", &b, err)
+	}
+	b.Reset()
+	if (&sight{silent: "it is gone"}).draw(&b); strings.Contains(b.String(), "All is well") {
+		t.Errorf("got %s", &b)
+	}
+}
