@@ -250,6 +250,7 @@ type Stats struct {
 	Expired       uint64         // records trimmed because of their streams' limits
 	ExpiredBytes  int64          // their size, as Retention.MaxBytes counts it
 	RetentionHeld *RetentionHeld // what is due but held back; nil if nothing is
+	Backup        bool           // the store is a backup that has neither a bucket of its own nor had a confirmed run of retention
 
 	Prepared   uint64 // hot files prepared
 	Reused     uint64 // those made from recycled files, which sync faster

@@ -45,6 +45,7 @@ func (s *Store) Stats() Stats {
 	s.ledger.Read(func(c *catalog.Catalog) {
 		st.Streams, st.Packs = c.Len(), c.PackCount()
 		st.ColdPacks, st.ColdBytes = c.Uploaded()
+		st.Backup = s.coordinator.Retention().Unconfirmed(c)
 		s.onlyHere(c, &st)
 	})
 	s.retained(&st)

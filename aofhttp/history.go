@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/checkup"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -19,8 +20,9 @@ const (
 // the hour before it. An idle store is looked at every ten seconds, and adds no samples. It also remembers damage that was met.
 type History struct {
 	store   *aof.Store
-	file    string // what the next program is left, "" if nothing is
-	closed  bool   // the last program came to its end, by what it left
+	file    string    // what the next program is left, "" if nothing is
+	closed  bool      // the last program came to its end, by what it left
+	ended   time.Time // of a backup, its newest record when the history began
 	watch   *watch
 	events  *events
 	streams *events // of streams that are created and deleted
@@ -61,6 +63,13 @@ func OpenHistory(store *aof.Store, file string) *History {
 	now := time.Now()
 	stats := store.Stats()
 	h := &History{store: store, file: file, stopped: make(chan struct{}), fresh: make(chan struct{}, 1), clock: clock{began: now}, looks: [2]look{lookOf(&stats, now)}}
+	if stats.Backup || store.Recovery().Backup {
+		for _, info := range store.Streams() {
+			if info.Newest.After(h.ended) {
+				h.ended = info.Newest
+			}
+		}
+	}
 	var leave func()
 	h.watch, leave = watchOf(store)
 	h.stop = sync.OnceFunc(func() { leave(); close(h.stopped) })
@@ -91,7 +100,9 @@ func (h *History) sample(before aof.Stats) {
 		case <-h.stopped:
 			return
 		case now := <-tick.C:
-			h.clock.look(now.Round(0), now.Sub(h.clock.began))
+			if by := h.clock.look(now.Round(0), now.Sub(h.clock.began)); by != 0 {
+				h.shift(by)
+			}
 			if n++; n%int(pulseEvery/sampleEvery) == 0 {
 				h.pulses.look(h.store)
 			}
@@ -168,6 +179,13 @@ func (h *History) after(id int64, now time.Time) []wire.Sample {
 		}
 	}
 	return found
+}
+
+// tell adds to a state what only a history knows.
+func (h *History) tell(s *checkup.State) {
+	s.History, s.Sampled, s.Ended = h.after(0, s.Now), s.Now.Sub(h.clock.began), h.ended
+	h.pulses.tell(s)
+	h.clock.tell(s, s.Sampled)
 }
 
 // rates are how much the store did in a second, from the last look that is not too near; nil if there is none.

@@ -228,8 +228,8 @@ func TestNobodyWaitsForASilentBucket(t *testing.T) {
 		d := sit(t, aofhttp.Options{})
 		d.bucket.SetScript(func(objecttest.Request) objecttest.Fault { return objecttest.Fault{Kind: objecttest.Refuse} })
 		began := time.Now()
-		if got := decode[wire.Now](t, d.get("/v1/store")); got.BucketSeen != "" || time.Since(began) > time.Second {
-			t.Errorf("after %s: seen %q", time.Since(began), got.BucketSeen)
+		if got := decode[wire.Now](t, d.get("/v1/store")); got.BucketSeen != "" || len(got.Findings) != 1 || time.Since(began) > time.Second {
+			t.Errorf("after %s: seen %q, %+v", time.Since(began), got.BucketSeen, got.Findings)
 		}
 		pass(time.Minute)
 		if found := decode[wire.Now](t, d.get("/v1/store")).Findings; len(found) != 1 || found[0].Kind != "not-uploading" {

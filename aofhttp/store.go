@@ -22,24 +22,39 @@ const bucketWait = time.Second
 func (c *call) describeStore() error {
 	ctx, cancel := context.WithTimeout(c.ctx(), bucketWait)
 	defer cancel()
-	_ = c.h.store.CheckBucket(ctx) // the stats have what it found
-	now := c.h.now()
+	err := c.h.store.CheckBucket(ctx) // the stats have what it found
+	now := c.h.now(err != nil && ctx.Err() != nil)
 	return c.answer(http.StatusOK, &now)
 }
 
-// now is how the store is, with what is wrong.
-func (h *Handler) now() wire.Now {
+// Findings has every kind of finding of GET /v1/store, and whether there is one of it now. It does not ask the bucket.
+func (h *Handler) Findings() map[string]bool {
+	all := map[string]bool{}
+	for _, kind := range checkup.Kinds {
+		all[kind] = false
+	}
+	for _, f := range h.now(false).Findings {
+		all[f.Kind] = true
+	}
+	return all
+}
+
+// now is how the store is, with what is wrong. awaited says that the bucket was asked, and has not answered in time.
+func (h *Handler) now(awaited bool) wire.Now {
 	s := h.store
 	stats, recovery, at := s.Stats(), s.Recovery(), time.Now()
 	free, size, err := s.DiskSpace()
 	if err != nil { // what can be told is told
 		free, size = 0, 0
 	}
-	state := checkup.State{Stats: &stats, Writable: s.Writable(), Free: free, Disk: size, Now: at, Harm: s.Damaged(), Backup: recovery.Backup, Hidden: recovery.ReadOnly != nil && len(recovery.Damage) > 0, Manual: s.Options().RetentionManual, Refused: h.refused.often(at)}
+	state := checkup.State{
+		Stats: &stats, Writable: s.Writable(), Free: free, Disk: size, DiskErr: err, Awaited: awaited, Now: at, Harm: s.Damaged(), Backup: recovery.Backup,
+		Hidden: recovery.ReadOnly != nil && len(recovery.Damage) > 0, Manual: s.Options().RetentionManual, Refused: h.refused.often(at),
+	}
+	began := h.began
 	if h.o.History != nil {
-		state.History = h.o.History.after(0, at)
-		h.o.History.pulses.tell(&state)
-		h.o.History.clock.tell(&state, at.Sub(h.o.History.clock.began))
+		h.o.History.tell(&state)
+		began = began.Add(h.o.History.clock.moved())
 	}
 	if h.o.Certificate != nil {
 		state.Certificate, state.Distrust = h.o.Certificate()
@@ -55,7 +70,7 @@ func (h *Handler) now() wire.Now {
 	}
 	since, verified := h.watch.state()
 	now.Killed = !recovery.Clean && !recovery.Fresh && (h.o.History == nil || !h.o.History.closed)
-	now.Started, now.Watched, now.Verified = wire.Moment(h.began), wire.Moment(since), wire.Moment(verified)
+	now.Started, now.Watched, now.Verified = wire.Moment(began), wire.Moment(since), wire.Moment(verified)
 	if h.o.History != nil {
 		now.Second = h.o.History.rates(&stats, at)
 	}

@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/checkup"
 )
 
 // What is wrong with a stream, in the words for the kinds of findings, the worst first.
-var troubles = []string{"damage", "full", "held"}
+var troubles = []string{"damage", "full", "surge", "silent", "held"}
 
 // troubled are the streams that the findings are about, with what is wrong with each, the worst first: records cannot be read, trimming it frees most
-// room in a store that is full, or records are due that stay until somebody confirms it.
+// room in a store that is full, it brings a flood, it has gone silent, or records are due that stay until somebody confirms it.
 func (c *call) troubled() map[string][]string {
 	s, found := c.h.store, map[string][]string{}
 	add := func(stream, kind string) {
@@ -27,6 +28,15 @@ func (c *call) troubled() map[string][]string {
 	if errors.Is(s.Full(), aof.ErrFull) || errors.Is(s.Writable(), aof.ErrFull) {
 		for _, f := range frees(s) {
 			add(f.Stream, "full")
+		}
+	}
+	if h := c.h.o.History; h != nil {
+		var told checkup.State
+		if h.pulses.tell(&told); told.Surge.Floods() {
+			add(told.Surge.Stream, "surge")
+		}
+		for _, one := range told.Silent {
+			add(one.Stream, "silent")
 		}
 	}
 	if s.Stats().RetentionHeld != nil {

@@ -61,7 +61,7 @@ func TestEachAlertIsInTheRunbook(t *testing.T) {
 		t.Fatal(err)
 	}
 	headings := map[string]bool{}
-	for _, m := range regexp.MustCompile(`(?m)^## (.*)$`).FindAllStringSubmatch(string(page), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^##? (.*)$`).FindAllStringSubmatch(string(page), -1) {
 		slug := regexp.MustCompile(`[^a-z0-9 -]`).ReplaceAllString(strings.ToLower(m[1]), "")
 		headings[strings.ReplaceAll(slug, " ", "-")] = true
 	}

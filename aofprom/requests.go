@@ -8,7 +8,7 @@ import (
 	"github.com/aof2/aof/aofhttp"
 )
 
-// Requests returns a collector of what a handler has answered. Its labels are routes and codes, and never what a client sent.
+// Requests returns a collector of what a handler has answered, and of what its page says is wrong. Its labels are routes, codes and kinds, and never what a client sent.
 func Requests(h *aofhttp.Handler) prometheus.Collector { return requests{h} }
 
 type requests struct{ h *aofhttp.Handler }
@@ -19,6 +19,7 @@ var (
 		desc: prometheus.NewDesc("aof_http_request_seconds", "How long requests took, except those that follow a stream.", []string{"method", "route", "code"}, nil), unit: seconds,
 	}
 	liveReads = prometheus.NewDesc("aof_http_live_reads", "Requests that follow a stream or wait for its next record.", nil, nil)
+	findings  = prometheus.NewDesc("aof_finding", "1 if the page of the store names a problem of this kind.", []string{"kind"}, nil)
 )
 
 // Describe implements prometheus.Collector.
@@ -26,6 +27,7 @@ func (c requests) Describe(descs chan<- *prometheus.Desc) {
 	descs <- requestsTotal
 	descs <- requestTime.desc
 	descs <- liveReads
+	descs <- findings
 }
 
 // Collect implements prometheus.Collector.
@@ -38,4 +40,7 @@ func (c requests) Collect(metrics chan<- prometheus.Metric) {
 		}
 	}
 	metrics <- prometheus.MustNewConstMetric(liveReads, prometheus.GaugeValue, float64(c.h.Live()))
+	for kind, found := range c.h.Findings() {
+		metrics <- prometheus.MustNewConstMetric(findings, prometheus.GaugeValue, truth(found), kind)
+	}
 }

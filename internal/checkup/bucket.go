@@ -1,6 +1,7 @@
 package checkup
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -18,7 +19,9 @@ func (s *State) notUploading() *wire.Finding {
 		return nil
 	}
 	f := &wire.Finding{Kind: "not-uploading", What: "The bucket cannot be used: nothing is uploaded.", Why: bucketReason(err), Runbook: "Only here grows"}
-	if seen := s.Stats.BucketSeen; !seen.IsZero() {
+	if refusesPuts(err) {
+		f.What = "The bucket refuses what is written to it: nothing is uploaded."
+	} else if seen := s.Stats.BucketSeen; !seen.IsZero() {
 		f.Why += ". It last answered " + lasting(s.Now.Sub(seen)) + " ago"
 	}
 	switch advice := object.Advice(err); {
@@ -26,15 +29,15 @@ func (s *State) notUploading() *wire.Finding {
 		f.Kind, f.Urgent, f.Runbook = "fenced", true, "Somebody used a copy of the store"
 		f.Do = "Find out which store is to keep the bucket. If it is this one, `aof upload --adopt` takes it back."
 		if s.Backup {
-			f.What = "This is a backup, and not the store that it was made of: nothing is uploaded."
+			f.What = s.isBackup() + ": nothing is uploaded."
 			f.Do = "If it was started by mistake, stop it, and start the store. Only if that is lost for good, `aof upload --adopt` gives its bucket to this one."
 		}
 	case isGone(err):
 		f.What = "The bucket is not there: nothing is uploaded."
 		f.Do = "Perhaps it is not mounted, was renamed or was emptied. Put that right, and the store goes on by itself."
 	case advice != "":
-		f.Do = strings.ToUpper(advice[:1]) + advice[1:] + ". "
-		if !errors.Is(err, syscall.EROFS) { // from a shell, nothing may be wrong with the directory of a service
+		f.Do = sentence(advice) + " "
+		if !errors.Is(err, syscall.EROFS) && !isLimit(err) { // the probe writes from a shell, and a few bytes
 			f.Do += "`aof probe` with the URL of the bucket tries all that is needed. "
 		}
 		f.Do += "The store goes on by itself."
@@ -46,6 +49,41 @@ func (s *State) notUploading() *wire.Finding {
 	return f
 }
 
+// refusesPuts reports whether the bucket has answered a put, and not taken it.
+func refusesPuts(err error) bool {
+	var e *object.Error
+	return errors.As(err, &e) && e.Op == "put" && (e.Code != "" || isLimit(err)) &&
+		!slices.Contains([]string{object.CodeNoCredentials, object.CodeNotTrusted, object.CodeNoHost}, e.Code)
+}
+
+// isLimit reports whether the bucket lacks room, or takes only small objects.
+func isLimit(err error) bool {
+	return slices.ContainsFunc([]string{object.CodeNoRoom, object.CodeTooLarge}, func(code string) bool {
+		return object.Advice(err) == object.Advice(&object.Error{Code: code})
+	})
+}
+
+// unable tells what else than taking uploads the bucket does not do. Of one that cannot be used at all, notUploading has told.
+func (s *State) unable() *wire.Finding {
+	if err := s.Stats.UploadErr; err != nil && !refusesPuts(err) {
+		return nil
+	}
+	for _, one := range []struct {
+		err        error
+		what, ends string
+	}{
+		{s.Stats.ReadErr, "Reading from the bucket fails: readers do not get records that are only there.", "This message ends with the next read that succeeds, or after an hour."},
+		{s.Stats.EraseErr, "The bucket deletes nothing: trimmed and deleted records stay there.", "The store goes on by itself."},
+		{s.Stats.ListErr, "Listing the bucket fails: it is not known whether it has every object.", "This message ends with the next list that succeeds, or after an hour."},
+	} {
+		if one.err != nil {
+			advice := cmp.Or(object.Advice(one.err), "run `aof probe` with the URL of the bucket: it says what that answers")
+			return &wire.Finding{Kind: "bucket", What: one.what, Why: bucketReason(one.err), Do: sentence(advice) + " " + one.ends, Runbook: "Only here grows"}
+		}
+	}
+	return nil
+}
+
 // gone are the words for a bucket that is not where it was.
 var gone = []string{"was removed or moved away", "was replaced by another directory", "the bucket is not there", "there is no store there", "NoSuchBucket"}
 
@@ -54,7 +92,7 @@ func isGone(err error) bool {
 }
 
 // steps is what an error says of the way to its cause.
-var steps = regexp.MustCompile(`^(read the head of the bucket|probe the bucket|upload pack \d+|(packs|probe)/.*|the bucket cannot be used for now|object (get|put|head|list|delete) .*|unavailable for now|no such object|the bucket has no head|it has not answered since .*)$`)
+var steps = regexp.MustCompile(`^(read the head of the bucket|probe the bucket|(upload|erase) pack \d+|list the packs in the bucket|(packs|probe)/.*|the bucket cannot be used for now|object (get|put|head|list|delete) .*|unavailable for now|no such object|the bucket has no head|it has not answered since .*)$`)
 
 // bucketReason is Reason for who is told that it is the bucket: the cause alone, or all if there is no other.
 func bucketReason(err error) string {

@@ -25,15 +25,20 @@ type State struct {
 	Free     int64 // bytes on the disk
 	Disk     int64 // the size of the disk; 0 if that and Free are not known
 	History  []wire.Sample
+	Sampled  time.Duration // for how long samples have been taken; an idle store adds none
 	Now      time.Time
 	Frees    []Freed           // what trimming would free most; asked for only while the store is full
 	Harm     []aof.KnownDamage // what Store.Damaged says, the newest last
 	Backup   bool              // the store is a backup that has had no bucket of its own
+	Ended    time.Time         // its newest record when it was opened; zero if that is not known
 	Hidden   bool              // the store is read-only because Open met damage that may hide records
 	Silent   []Silence
 	Clock    ClockSet
 	Surge    Surge
 	Manual   bool // the store trims what is beyond its limits only when its program says so
+
+	DiskErr error // why Free and Disk are not known
+	Awaited bool  // the bucket is being asked whether it is there, and has not answered
 
 	Certificate *x509.Certificate // that clients see, nil for none
 	Distrust    error             // what those say who refuse it again and again
@@ -51,11 +56,17 @@ const (
 	enough    = 3 // samples, so that one bad moment is none
 )
 
-// Findings are what is wrong, the most urgent first.
+// Kinds are those of all findings.
+var Kinds = []string{
+	"backup", "bucket", "certificate", "clock", "damage", "disk", "fenced", "fills-up", "full", "held", "not-uploading", "only-here", "read-only", "refused", "silent", "slow", "surge", "unchecked",
+}
+
+// Findings are what is wrong, the most urgent first. Among those that are equally urgent, causes come before what they cause.
 func (s *State) Findings() []wire.Finding {
 	found := []wire.Finding{}
 	for _, look := range []func(*State) *wire.Finding{
-		(*State).readOnly, (*State).full, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).notUploading, (*State).alone, (*State).held, (*State).clock, (*State).silent, (*State).slow,
+		(*State).readOnly, (*State).full, (*State).backup, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).notUploading,
+		(*State).unable, (*State).clock, (*State).alone, (*State).held, (*State).surges, (*State).silent, (*State).slow, (*State).unchecked,
 	} {
 		if f := look(s); f != nil {
 			found = append(found, *f)
@@ -106,7 +117,7 @@ func (s *State) held() *wire.Finding {
 	if h == nil {
 		return nil
 	}
-	until := h.Until.UTC().Format("2006-01-02 15:04 UTC")
+	until := h.Until.UTC().Format(minute)
 	goes := fmt.Sprintf("They are removed without anybody confirming it from %s on, which is in %s.", until, lasting(h.Until.Sub(s.Now)))
 	if s.Manual {
 		goes = fmt.Sprintf("They stay until somebody confirms that they may go, or until this program applies the limits after %s.", until)
@@ -138,66 +149,53 @@ func (s *State) slow() *wire.Finding {
 	}
 }
 
-// Full is when appends fail because a budget or the disk has too little room, if it goes on as in the last hour. It is false if nothing grows, or if there is too little to
-// tell from.
-func (s *State) Full() (left time.Duration, grows bool) { return s.usedUp(0) }
-
-// usedUp is Full for the limits of which at least that share is needed.
-func (s *State) usedUp(share float64) (left time.Duration, grows bool) {
-	if len(s.History) == 0 {
-		return 0, false
+// backup tells of one that nobody has said is to be the store. One that has met the bucket of its original is told of by notUploading.
+func (s *State) backup() *wire.Finding {
+	if !s.Stats.Backup || s.Backup && errors.Is(s.Stats.UploadErr, aof.ErrFenced) {
+		return nil
 	}
-	first := &s.History[0]
-	span := s.Now.Sub(at(first))
-	if span < recent {
-		return 0, false
+	return &wire.Finding{
+		Kind: "backup", What: s.isBackup() + ".", Why: "What the store got later is not here, and what is appended here does not get there",
+		Do:      "If it was started by mistake, stop it, and start the store. If it is to be the store from now on, `aof retention run --confirm` says so: limits by age apply then.",
+		Runbook: "Somebody used a copy of the store",
 	}
-	faster := s.faster()
-	consider := func(grown, needed, limit int64) {
-		if grown <= 0 || limit <= 0 || float64(needed) < share*float64(limit) {
-			return
-		}
-		t := aof.Forever
-		if spans := float64(max(0, limit-needed)) / float64(grown) / faster; spans < float64(t/span) { // or it is more than a Duration can be
-			t = time.Duration(spans * float64(span))
-		}
-		if !grows || t < left {
-			left, grows = t, true
-		}
-	}
-	hot, warm := s.Stats.HotNeeded-first.HotNeeded, s.Stats.WarmNeeded-first.WarmNeeded
-	spare := s.Stats.HotSpare // without that, appends fail before all is taken
-	if s.Stats.HotBudget > 0 {
-		consider(hot, s.Stats.HotNeeded, max(1, s.Stats.HotBudget-spare))
-		spare = 0
-	}
-	consider(warm, s.Stats.WarmNeeded, s.Stats.WarmBudget)
-	if s.Free > 0 {
-		consider(hot+warm, s.Stats.HotNeeded+s.Stats.WarmNeeded, max(1, s.Free+s.Stats.HotBytes+s.Stats.WarmBytes-spare)) // what is not needed is freed when others need it
-	}
-	return left, grows
 }
 
-// faster is how many times as much as in the whole time came in the last two minutes, and 1 if that is less.
-func (s *State) faster() float64 {
-	var all, latest uint64
-	for i := range s.History {
-		h := &s.History[i]
-		all += h.Bytes
-		if s.Now.Sub(at(h)) <= latelyIs {
-			latest += h.Bytes
-		}
+func (s *State) isBackup() string {
+	if s.Ended.IsZero() {
+		return "This is a backup, and not the store"
 	}
-	if all == 0 {
-		return 1
-	}
-	return max(1, float64(latest)/latelyIs.Seconds()/(float64(all)/s.Now.Sub(at(&s.History[0])).Seconds()))
+	return fmt.Sprintf("This is a backup with records up to %s, and not the store", s.Ended.UTC().Format(minute))
 }
 
-// lasting writes a duration in hours and minutes.
+// unchecked keeps "All is well" from being said of what was not looked at.
+func (s *State) unchecked() *wire.Finding {
+	switch seen := s.Stats.BucketSeen; {
+	case s.DiskErr != nil:
+		return &wire.Finding{
+			Kind: "unchecked", What: "The disk does not say how full it is.", Why: Plain(s.DiskErr),
+			Do: "Look at it with `df`, and at the system log for errors of the disk.", Runbook: "Appends fail: full",
+		}
+	case s.Awaited && s.Stats.UploadErr == nil && s.Now.Sub(seen) > latelyIs:
+		return &wire.Finding{
+			Kind: "unchecked", What: "The bucket has not answered yet: it is not known whether it is there.",
+			Do: "Look again in a minute. By then it has answered, or the reason is known.", Runbook: "Only here grows",
+		}
+	}
+	return nil
+}
+
+// minute is how times are written.
+const minute = "2006-01-02 15:04 UTC"
+
+// lasting writes a duration in hours and minutes, and a long one in days.
 func lasting(d time.Duration) string {
-	if d < time.Minute {
+	const day = 24 * time.Hour
+	switch {
+	case d < time.Minute:
 		return "less than a minute"
+	case d >= 2*day:
+		return fmt.Sprintf("%.0f days", float64(d)/float64(day))
 	}
 	return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
 }

@@ -4,7 +4,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/aof2/aof/internal/wire"
@@ -49,10 +48,9 @@ func (s *State) certified() *wire.Finding {
 			Runbook: "Clients are refused",
 		}
 	}
-	const day = "2006-01-02 15:04 UTC"
 	return &wire.Finding{
-		Kind: "certificate", Urgent: barred, What: strings.ToUpper(what[:1]) + what[1:] + ".",
-		Why: fmt.Sprintf("It is valid from %s to %s.", s.Certificate.NotBefore.UTC().Format(day), s.Certificate.NotAfter.UTC().Format(day)),
+		Kind: "certificate", Urgent: barred, What: sentence(what),
+		Why: fmt.Sprintf("It is valid from %s to %s.", s.Certificate.NotBefore.UTC().Format(minute), s.Certificate.NotAfter.UTC().Format(minute)),
 		Do:  "Put a new one in the place of its files. The server reads it by itself within seconds.", Runbook: "Clients are refused",
 	}
 }

@@ -10,6 +10,8 @@ func Plain(err error) string { return plain(err.Error()) }
 
 func plain(text string) string { return strings.Join(parts(text), ": ") }
 
+func sentence(text string) string { return strings.ToUpper(text[:1]) + text[1:] + "." }
+
 // Reason is what an error says behind the words for its kind, for who has said these: that the store is full, or that the bucket cannot be used.
 func Reason(err error) string {
 	all := parts(err.Error())

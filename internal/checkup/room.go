@@ -42,6 +42,7 @@ func (s *State) full() *wire.Finding {
 		if lacks := Lacks(full); lacks > 0 {
 			f.What = fmt.Sprintf("%s: the disk is too full. %s more have to be free.", fail, size(lacks))
 		}
+		f.What += s.blame(full)
 	}
 	return f
 }
@@ -62,6 +63,9 @@ func (s *State) makeRoom(full *aof.FullError) string {
 	case full.Budget > 0:
 		more = "give the store a larger budget, which needs a restart"
 	case full.Backlog == 0:
+		if s.byOthers() {
+			return otherFiles + " Appends then go on by themselves."
+		}
 		more = "free disk space"
 	}
 	switch {
@@ -107,27 +111,94 @@ func (s *State) fills() *wire.Finding {
 	var next *aof.FullError
 	switch errors.As(s.Next, &next); {
 	case next != nil:
-		f.What, f.Why, f.Do = "Appends go on only until the open journal file is full: there is no room for the next one.", Reason(next.Err), s.makeRoom(next)
+		f.What, f.Why, f.Do = "Appends go on only until the open journal file is full: there is no room for the next one."+s.blame(next), Reason(next.Err), s.makeRoom(next)
 		if next.Fits > 0 {
 			f.Why += fmt.Sprintf(". The open file takes %s more", size(next.Fits))
 		}
 		return f
 	case s.Disk > 0 && s.Free < leastFree:
-		f.What, f.Why, f.Do = "The disk is full. Appends go on only until the open journal file is full too.", s.takers(), s.freeing()
+		f.What, f.Why, f.Do = "The disk is full: "+s.takers()+". Appends go on only until the open journal file is full too.", s.Surge.String(), s.freeing(true)
 		return f
 	}
-	left, grows := s.usedUp(0.5) // below that, the files that come and go look like growth
-	if !grows || left > soon {
+	full := s.soonFull()
+	if full == nil || full.disk && s.isCrowded() { // crowded has the same title with and without a forecast
 		return nil
 	}
-	f.What = fmt.Sprintf("Appends fail for want of room in %s, if it goes on as in the last hour.", lasting(left))
-	if s.faster() > 1.5 {
-		f.What = fmt.Sprintf("Appends fail for want of room in %s, if it goes on as in the last two minutes.", lasting(left))
-	}
-	if f.Do = "Trim streams, set limits for them, or give the store more room."; s.Disk > 0 {
-		f.Why, f.Do = s.takers(), s.freeing()
+	f.What, f.Why, f.Do = fmt.Sprintf("Appends %s.", full), s.Surge.String(), s.freeing(full.disk)
+	if s.Surge.Times > 0 {
+		f.What, f.Why = fmt.Sprintf("%s: appends %s.", s.Surge, full), ""
 	}
 	return f
+}
+
+// crowding is the part of a disk that is worth a warning.
+const crowding = 0.85
+
+func (s *State) isCrowded() bool {
+	return s.Disk > 0 && float64(s.Disk-s.Free) >= crowding*float64(s.Disk)
+}
+
+// crowded warns of a disk that is nearly full, however slowly the store grows.
+func (s *State) crowded() *wire.Finding {
+	if !s.isCrowded() || s.Free < leastFree || s.Writable != nil || s.Next != nil {
+		return nil
+	}
+	f := &wire.Finding{
+		Kind: "disk", What: fmt.Sprintf("The disk is %d %% full: %s.", 100*(s.Disk-s.Free)/s.Disk, s.takers()),
+		Why: size(s.Free) + " are free", Do: s.freeing(true), Runbook: "Appends fail: full",
+	}
+	if full := s.soonFull(); full != nil && full.disk {
+		f.Kind, f.Why = "fills-up", fmt.Sprintf("%s. Appends %s", f.Why, full)
+	}
+	if s.Surge.Stream != "" {
+		f.Why += ". " + s.Surge.String()
+	}
+	return f
+}
+
+// taken is how much of the disk this store takes, and how much other files do.
+func (s *State) taken() (own, others int64) {
+	own = s.Stats.HotBytes + s.Stats.WarmBytes
+	return own, max(0, s.Disk-s.Free-own)
+}
+
+// byOthers reports whether the store has so little of the disk that trimming is no way out.
+func (s *State) byOthers() bool {
+	own, others := s.taken()
+	return 3*own < others && s.Surge.Times == 0
+}
+
+// takers says who takes the disk, the larger one first.
+func (s *State) takers() string {
+	own, others := s.taken()
+	if own < others {
+		return fmt.Sprintf("other files take %s of it, and this store %s", size(others), size(own))
+	}
+	return fmt.Sprintf("this store takes %s of it, and other files %s", size(own), size(others))
+}
+
+// blame is a sentence on who takes the disk, if it is the disk that has no room.
+func (s *State) blame(full *aof.FullError) string {
+	if s.Disk == 0 || full.Budget > 0 || full.Backlog > 0 {
+		return ""
+	}
+	own, others := s.taken()
+	return fmt.Sprintf(" This store takes %s of the disk, and other files %s.", size(own), size(others))
+}
+
+const otherFiles = "Remove or move other files: trimming streams frees little. `df` names the disk, and `du -xh` there what is large."
+
+// freeing is what gives room on the disk, or else in a budget.
+func (s *State) freeing(disk bool) string {
+	switch {
+	case s.Surge.Times > 0:
+		return s.Surge.stop()
+	case !disk:
+		return "Trim streams, set limits for them, or give the store a larger budget, which needs a restart."
+	case s.byOthers():
+		return otherFiles
+	}
+	return "Trim streams, set limits for them, or give the store more room."
 }
 
 // size writes bytes for people.

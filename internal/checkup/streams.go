@@ -14,10 +14,36 @@ type Silence struct {
 	For    time.Duration
 }
 
-// Surge is the stream that brings much more than it usually does. The zero Surge is none.
+// Surge is the stream that brings much more than it usually does, or else the one that brings most. The zero Surge is none.
 type Surge struct {
 	Stream string
-	Times  float64
+	Bytes  int64   // in the last minute
+	Times  float64 // as much as usual; 0 if that is not much more, or not known
+}
+
+func (s Surge) String() string {
+	switch {
+	case s.Stream == "":
+		return ""
+	case s.Times == 0:
+		return fmt.Sprintf("%q brings most, %s a minute", s.Stream, size(s.Bytes))
+	}
+	return fmt.Sprintf("%q brings %.0f times as much as usual, %s a minute", s.Stream, s.Times, size(s.Bytes))
+}
+
+func (s Surge) stop() string {
+	return fmt.Sprintf("Look at the program that writes %q: `aof cat STREAM --last 20` shows what it sends. `aof retention set STREAM --max-bytes SIZE` bounds the stream.", s.Stream)
+}
+
+// Floods reports whether the stream brings more in a minute than usually in an hour. A job that runs each hour does not.
+func (s Surge) Floods() bool { return s.Times > 60 }
+
+// surges names a flood also where there is room for it. Where there is none, the finding about that names it.
+func (s *State) surges() *wire.Finding {
+	if !s.Surge.Floods() || s.Next == nil && (s.isCrowded() || s.soonFull() != nil) {
+		return nil
+	}
+	return &wire.Finding{Kind: "surge", What: s.Surge.String() + ".", Do: s.Surge.stop(), Runbook: "Appends fail: full"}
 }
 
 func (s *State) silent() *wire.Finding {
@@ -44,38 +70,6 @@ func (s *State) silent() *wire.Finding {
 	return f
 }
 
-// crowding is the part of a disk that is worth a warning.
-const crowding = 0.85
-
-// crowded warns of a disk that is nearly full, however slowly the store grows.
-func (s *State) crowded() *wire.Finding {
-	if s.Disk <= 0 || float64(s.Disk-s.Free) < crowding*float64(s.Disk) || s.Writable != nil || s.Next != nil || s.fills() != nil {
-		return nil
-	}
-	return &wire.Finding{
-		Kind: "disk", What: fmt.Sprintf("The disk is %d %% full, and %s are free.", 100*(s.Disk-s.Free)/s.Disk, size(s.Free)),
-		Why: s.takers(), Do: s.freeing(), Runbook: "Appends fail: full",
-	}
-}
-
-// takers says who takes the disk.
-func (s *State) takers() string {
-	own := s.Stats.HotBytes + s.Stats.WarmBytes
-	why := fmt.Sprintf("This store takes %s of it, and other files %s", size(own), size(max(0, s.Disk-s.Free-own)))
-	if s.Surge.Stream != "" {
-		why += fmt.Sprintf(". %q brings %.0f times as much as usual", s.Surge.Stream, s.Surge.Times)
-	}
-	return why
-}
-
-// freeing is what gives room on the disk, by who takes it.
-func (s *State) freeing() string {
-	if own := s.Stats.HotBytes + s.Stats.WarmBytes; own < s.Disk-s.Free-own {
-		return "Look at the other files first: trimming streams frees little. `df` names the disk, and `du -xh` there what is large."
-	}
-	return "Trim streams, set limits for them, or give the store more room."
-}
-
 // ClockSet says that the clock of the machine was set. The zero value is none that was.
 type ClockSet struct {
 	By  time.Duration // back if negative
@@ -93,6 +87,6 @@ func (s *State) clock() *wire.Finding {
 	return &wire.Finding{
 		Kind: "clock", What: fmt.Sprintf("The clock of this machine was set %s by %s, %s ago.", way, lasting(s.Clock.By.Abs()), lasting(s.Clock.Ago)),
 		Why: "Records have the times that it showed, and go at their age by them",
-		Do:  "`date` shows whether it is right by now. If the machine only slept, nothing is wrong.", Runbook: "Old records are not removed",
+		Do:  "`date` shows whether it is right by now. If the machine only slept, nothing is wrong. This message ends after a day, or with a restart.", Runbook: "Old records are not removed",
 	}
 }

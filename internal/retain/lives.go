@@ -61,6 +61,35 @@ func IsBackup(cat *catalog.Catalog, j *journal.Journal) bool {
 	return j.Epoch() >= segment.GenerationEpochs && (cat.Claim() == 0 || cat.Parted())
 }
 
+// Unconfirmed reports whether the store is a backup, and nobody has said yet that it takes the place of the original.
+func (r *Retainer) Unconfirmed(cat *catalog.Catalog) bool {
+	r.known.Lock()
+	defer r.known.Unlock()
+	return r.known.backup && IsBackup(cat, r.Journal)
+}
+
+// noteConfirmed notes for later lives that somebody has said so, also where no stream has limits.
+func (r *Retainer) noteConfirmed() {
+	r.known.Lock()
+	was := r.known.backup
+	r.known.backup = false
+	r.known.Unlock()
+	if !was {
+		return
+	}
+	select {
+	case r.notes <- struct{}{}:
+		defer func() { <-r.notes }()
+	case <-r.Stop:
+		return
+	}
+	noted, found := note.Read[livesNoted](r.FS, LivesName)
+	if noted.Copied = 0; !found {
+		noted.MaxAgeMs = maxAge(r.Limits)
+	}
+	_ = note.Write(r.FS, LivesName, noted) // without it, the next life asks again
+}
+
 func maxAge(l catalog.Limits) int64 { return cmp.Or(l.MaxAgeMs, Never) }
 
 // passed is how much time has passed for certain between two readings of the clock. The two longest times in which no life began do

@@ -74,6 +74,7 @@ type known struct {
 	newer   newer
 	counting
 	noted   bool // that this life began
+	backup  bool // see Retainer.Unconfirmed
 	debt    debt // to the bucket
 	held    Plan // the last look at which something was put off; only while it is
 	expired Amount
@@ -109,6 +110,7 @@ func (t trust) isOff(now moment) bool {
 func (r *Retainer) Begin() {
 	limited, isBackup := r.Manual, false
 	r.Ledger.Read(func(cat *catalog.Catalog) { limited, isBackup = limited || r.Limited(cat), IsBackup(cat, r.Journal) })
+	r.known.backup = isBackup && EarlierLives(r.FS, r.Limits, isBackup, r.NowMs()).Copied != 0
 	if limited {
 		r.known.earlier = EarlierLives(r.FS, r.Limits, isBackup, r.NowMs())
 		if r.Bucket != nil {
@@ -366,6 +368,7 @@ func (r *Retainer) Expire(confirmed bool, decide Deciding, settled func(journal.
 		r.known.Lock()
 		r.known.newer.confirmed(now)
 		r.known.Unlock()
+		r.noteConfirmed()
 	}
 	if plan.Roll && !r.Manual {
 		r.lookAgain() // and roll

@@ -52,6 +52,34 @@ groups:
           summary: "At the rate of the last hour, the {{ $labels.tier }} budget of {{ $labels.instance }} is used up within 4 hours"
           runbook: docs/runbook.md#appends-fail-full
 
+      - alert: AofDiskFills
+        # This and the other rules with aof_finding are what the page says. They need aofprom.Requests.
+        expr: max by (job, instance) (aof_finding{kind=~"disk|fills-up"}) == 1
+        for: 2m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is 85 % full, or its store has no room within 4 hours: its page says who takes it"
+          runbook: docs/runbook.md#appends-fail-full
+
+      - alert: AofSilent
+        expr: aof_finding{kind="silent"} == 1
+        labels:
+          severity: ticket
+        annotations:
+          summary: "Streams of {{ $labels.instance }} that had records in each minute have had none for ten: its page names them"
+          runbook: docs/runbook.md#a-stream-is-silent
+
+      - alert: AofFinding
+        # The kinds that have no rule of their own.
+        expr: aof_finding{kind=~"backup|bucket|certificate|clock|surge|unchecked"} == 1
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The page of {{ $labels.instance }} names a problem of the kind {{ $labels.kind }}, and what to do"
+          runbook: docs/runbook.md#runbook
+
       - alert: AofDamage
         # Until the damage is over, and for an hour after a write that failed.
         expr: aof_damage > 0 or increase(aof_write_failures_total[1h]) > 0

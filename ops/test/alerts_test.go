@@ -39,7 +39,7 @@ var incidents = []struct {
 	fires   []string
 }{
 	{name: "a healthy night without a bucket", happens: func(s *scene) { s.work(8 * time.Hour) }},
-	{name: "a healthy night with a bucket", bucket: true, happens: func(s *scene) { s.work(8 * time.Hour) }},
+	{name: "a healthy night with a bucket", bucket: true, happens: func(s *scene) { s.remember(); s.work(8 * time.Hour) }},
 	{
 		name: "a healthy night with budgets", bucket: true, options: aof.Options{HotBudget: 600 << 10, WarmBudget: 200 << 10},
 		happens: func(s *scene) { s.work(8 * time.Hour) },
@@ -108,6 +108,17 @@ var incidents = []struct {
 		}
 		s.bucket.SetScript(nil)
 	}},
+	{name: "the bucket refuses every put", bucket: true, fires: []string{"AofNotUploading"}, happens: func(s *scene) { s.denied(objecttest.Put) }},
+	{name: "the bucket deletes nothing", bucket: true, fires: []string{"AofFinding"}, happens: func(s *scene) { s.denied(objecttest.Delete) }},
+	{name: "other files fill the disk", fires: []string{"AofDiskFills"}, happens: func(s *scene) {
+		s.disk.SetFree(900 << 10)
+		s.work(5 * time.Minute)
+	}},
+	{name: "a service goes silent", fires: []string{"AofSilent"}, happens: func(s *scene) {
+		s.remember()
+		s.work(time.Hour)
+		s.pass(12 * time.Minute)
+	}},
 	{name: "nobody uploads", bucket: true, fires: []string{"AofOnlyHere"}, happens: func(s *scene) {
 		s.mustAppend(1000)
 		s.pass(2 * time.Hour)
@@ -159,6 +170,25 @@ var incidents = []struct {
 			s.pass(interval)
 		}
 	}},
+}
+
+// denied has the bucket refuse one kind of request for 20 minutes, in which there is something to put and to delete.
+func (s *scene) denied(op objecttest.Op) {
+	s.bucket.SetScript(func(r objecttest.Request) (f objecttest.Fault) {
+		if r.Op == op {
+			f.Kind = objecttest.Deny
+		}
+		return f
+	})
+	if err := s.store.DeleteStream(ctx, "orders"); err != nil {
+		s.t.Fatal(err)
+	}
+	for range 20 {
+		s.mustAppend(300)
+		_ = s.store.Upload(ctx) // as upload_every does
+		s.pass(time.Minute)
+	}
+	s.bucket.SetScript(nil)
 }
 
 // refused appends until the store refuses that.

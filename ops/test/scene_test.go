@@ -35,8 +35,9 @@ type scene struct {
 	random *rand.Rand
 	store  *aof.Store
 	http   *aofhttp.Handler
-	dead   bool // the program does not answer
-	barred bool // nor does it let anybody in
+	hour   *aofhttp.History // of a program that keeps one
+	dead   bool             // the program does not answer
+	barred bool             // nor does it let anybody in
 	last   map[model.Fingerprint]model.Metric
 	got    model.Vector // of all scrapes
 }
@@ -45,6 +46,11 @@ type scene struct {
 func (s *scene) open(o aof.Options) {
 	o.HotFileSize = aoftest.SmallFile
 	s.store = s.disk.Open(&o)
+	s.serve()
+}
+
+// serve makes the handler.
+func (s *scene) serve() {
 	var err error
 	allow := func(r *http.Request) (aofhttp.Caller, error) {
 		if s.barred {
@@ -52,9 +58,16 @@ func (s *scene) open(o aof.Options) {
 		}
 		return aofhttp.Everybody(r)
 	}
-	if s.http, err = aofhttp.New(s.store, aofhttp.Options{Allow: allow}); err != nil {
+	if s.http, err = aofhttp.New(s.store, aofhttp.Options{Allow: allow, History: s.hour}); err != nil {
 		s.t.Fatal(err)
 	}
+}
+
+// remember has the program keep a history, as aof serve does.
+func (s *scene) remember() {
+	s.hour = aofhttp.NewHistory(s.store)
+	s.t.Cleanup(s.hour.Close)
+	s.serve()
 }
 
 // get sends a request, and returns the status of the answer.

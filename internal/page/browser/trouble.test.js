@@ -61,6 +61,26 @@ test('a bucket that is away is told, with its reason', async () => {
   await close(page);
 });
 
+test('a backup that is served says so, until somebody makes it the store', async () => {
+  const store = await Server.start(), backup = directory();
+  await store.append('orders', 'one');
+  assert.equal(store.aof('backup', backup).code, 0);
+  await store.stop();
+  const server = await Server.start([], backup);
+  const page = await finds(server, /This is a backup with records up to .*, and not the store/, /Stop the copy/);
+  assert.equal(server.aof('retention', 'run', '--confirm').code, 0);
+  await page.locator('.finding.good').waitFor();
+  await server.stop(); // and nothing is well of a server that does not answer
+  await page.locator('.finding.good').waitFor({state: 'hidden'});
+  await page.context().close();
+});
+
+test('a clock that differs from that of the browser is told', async () => {
+  const page = await open(await Server.start(), 'now', {clock: Date.now() - 40.5 * 86_400_000});
+  await page.getByText('The clock of the server is 40 days ahead of the one of this browser').waitFor();
+  await close(page);
+});
+
 test('damage is told, and shown where it is', async () => {
   const server = await Server.start(['--hot-only', '--remote-admin']);
   await server.appendLines('orders', Array.from({length: 2000}, (_, i) => `record ${i} of the orders`));

@@ -11,6 +11,7 @@ import {clock, many, moment, now, zone} from './words.js';
 
 const every = 2000;     // milliseconds between requests while the page is seen
 const slowest = 15_000; // between those that fail
+const holds = 60_000;   // for which it counts that all was well
 
 const screens = {now: Now, streams: Streams, events: Events, stream: Stream, records: Records};
 
@@ -147,7 +148,7 @@ class App {
     this.failures = 0;
     this.silentSince = null;
     const found = this.store?.findings ?? [], urgent = found.some((f) => f.urgent);
-    this.tell(found.length ? (urgent ? 'bad' : 'notice') : 'good', found.length ? many(found.length, 'problem') : this.store ? 'All is well' : '');
+    this.tell(found.length ? (urgent ? 'bad' : 'notice') : 'good', found.length ? many(found.length, 'problem') : this.store && now() - Date.parse(this.store.time) < holds ? 'All is well' : '');
     this.silence.hidden = true;
     fill(this.silence);
     document.body.classList.remove('silent');

@@ -4,7 +4,7 @@ import {ask, query} from './api.js';
 import {el, fill, given, say, visible} from './dom.js';
 import {inline, section} from './manual.js';
 import {Hour, Plot} from './plot.js';
-import {ago, count, lasting, local, many, moment, now, rate, size} from './words.js';
+import {ago, aheadOfHere, count, lasting, local, many, moment, now, rate, size} from './words.js';
 import {storeActions} from './actions.js';
 
 const queues = {
@@ -13,10 +13,10 @@ const queues = {
   hydrate: ['pack to bring back', 'packs to bring back'],
 };
 
-const seenHolds = 60_000; // the server asks the bucket every ten seconds while somebody looks: what it said longer ago is no news
-const ofStreams = ['damage', 'full', 'fills-up', 'held']; // findings that the list of streams marks
+const ofStreams = ['damage', 'full', 'fills-up', 'surge', 'silent', 'held']; // findings that the list of streams marks
 const growthTold = 600_000; // records come in for so long before anybody can tell when it is full
 const startHolds = 3_600_000; // for how long a start is told
+const clocksDiffer = 60_000; // by more than that is told
 
 export class Now {
   title = 'Now';
@@ -25,6 +25,7 @@ export class Now {
     this.app = app;
     this.verdict = el('section.verdict', {'aria-label': 'Is it all right?'});
     this.start = el('p', {hidden: true});
+    this.clocks = el('p.finding.notice', {hidden: true});
     const plot = (title, text, ...series) => new Plot(title, text, series);
     const counted = (name, field) => ({name, between: 'none', pick: (s) => s[field] / this.seconds});
     const per = (n) => `${rate(n)}/s`;
@@ -40,7 +41,7 @@ export class Now {
     this.rest = el('section.rest', {'aria-label': 'Work and copies'});
     this.noHistory = el('p.small', {hidden: true}, 'The program that has this store keeps no history, so the plots begin when the page was opened. See aofhttp.History.');
     this.unknown = el('p.small', {hidden: true}, 'Grey: not known. No program ran then, or it was killed before it had saved its numbers.');
-    this.node = el('div', null, el('h1.away', null, 'Now'), this.verdict, this.start, el('section.plots', {'aria-label': 'The last hour'}, Object.values(this.plots).map((p) => p.node)),
+    this.node = el('div', null, el('h1.away', null, 'Now'), this.clocks, this.verdict, this.start, el('section.plots', {'aria-label': 'The last hour'}, Object.values(this.plots).map((p) => p.node)),
       this.noHistory, this.unknown, el('div.halves', null, this.room, this.rest), app.may('admin') || app.may('watch') ? storeActions(app) : null);
     this.seconds = 10;
     this.hour = new Hour(this.seconds);
@@ -60,11 +61,13 @@ export class Now {
 
   async history() {
     try {
-      const got = await ask(`v1/history${query({after: this.after || undefined})}`);
+      const started = this.app.store?.started, anew = started !== this.started; // a program that was started again knows of a gap, and a clock that was set has moved the hour
+      const got = await ask(`v1/history${query({after: !anew && this.after || undefined})}`);
+      if (anew) this.hour.samples = [];
       this.seconds = got.seconds;
       this.hour.add(got.samples, got.since, got.gaps);
       this.after = got.next;
-      this.started = this.app.store?.started ?? this.started; // a program that was started again knows of a gap
+      this.started = started ?? this.app.store?.started;
     } catch (e) {
       if (e.status !== 404) throw e;
       this.own = true;
@@ -121,6 +124,9 @@ export class Now {
       say(this.whys[i], f.why ? visible(local(f.why)).replace(/[^.]$/, '$&.') : '');
     });
     if (!s.findings.length) say(this.well, wellText(s, this.hour));
+    const ahead = aheadOfHere();
+    this.clocks.hidden = Math.abs(ahead) < clocksDiffer;
+    say(this.clocks, `The clock of the server is ${lasting(Math.round(Math.abs(ahead) / 60_000) * 60)} ${ahead > 0 ? 'ahead of' : 'behind'} the one of this browser. Records get their times from the server.`);
     this.start.hidden = now() - Date.parse(s.started) > startHolds;
     say(this.start, `The server was started ${ago(s.started)}, at ${moment(s.started)}.${s.killed ? ' The program before it had not closed the store, as after a crash, a kill or a loss of power.' : ''}`);
   }
@@ -143,10 +149,11 @@ export class Now {
       bar('Disk', s.disk_bytes - free, s.disk_lacks ? s.disk_bytes : s.disk_bytes - free, s.disk_bytes, `${size(free)} are free${lacks}. This store takes ${size(own)}${s.hot_room.limit ? '' : ', and has no budget of its own'}.`);
     }
     const full = s.full_in_seconds;
+    const isTight = s.findings.some((f) => ['disk', 'fills-up'].includes(f.kind));
     const isNew = now() - (this.hour.samples[0]?.id ?? 0) / 1000 < growthTold;
     fill(this.room, el('h2', null, 'Room'), rows,
-      el('p', null, s.short ? 'There is no room for another file of the journal.' : full !== undefined ? `Full in ${full > 400 * 86400 ? 'more than a year' : lasting(full)}, if it goes on as in the last hour.`
-        : isNew ? 'When it will be full can be told ten minutes after the first records.' : 'It does not grow.'));
+      el('p', null, s.short ? 'There is no room for another file of the journal.' : full !== undefined ? `Full in ${full > 400 * 86400 ? 'more than a year' : lasting(full)}, if it goes on like this.`
+        : isTight ? 'The disk has little room left, however slowly the store grows.' : isNew ? 'When it will be full can be told ten minutes after the first records.' : 'It does not grow.'));
   }
 
   showRest(s) {
@@ -168,8 +175,7 @@ function wellText(s, hour) {
   const came = s.per_second?.records || last && now() - last.id / 1000 < 20_000 ? 'records come in' : last ? `the last record came ${lasting((now() - last.id / 1000) / 1000)} ago` : 'no record came in the last hour, as far as is known';
   const parts = [s.streams ? `${many(s.streams, 'stream')}; ${came}` : 'The store takes appends, and has no stream yet'];
   if (took) parts.push(`a record is on the disk after ${lasting(took.append_p50_seconds)}`);
-  if (s.bucket) parts.push(s.only_here_records ? `the bucket lacks what came in the last ${lasting(s.only_here_seconds)}` : 'everything has been uploaded');
-  if (s.bucket && !(Date.parse(s.time) - Date.parse(s.bucket_seen) < seenHolds)) parts.push(s.bucket_seen ? `the bucket last answered at ${moment(Date.parse(s.bucket_seen)).slice(0, -3)}, and is being asked` : 'the bucket is being asked whether it is there');
+  if (s.bucket) parts.push(s.only_here_records ? `everything older than ${lasting(s.only_here_seconds)} has been uploaded` : 'everything has been uploaded');
   const at = (time) => moment(Date.parse(time)).slice(0, -3);
   return `${parts.join('; ')}. ${s.verified ? `Everything on the disk was intact when it was verified, ${at(s.verified)}.` : `No damage has been met since ${at(s.watched)}. Not everything has been read since then: Verify does that.`}`;
 }

@@ -5,7 +5,7 @@ import {el, fill, given, say} from './dom.js';
 import {ago, count, many, rate, size} from './words.js';
 
 const page = 100;
-const troubles = {damage: ['bad', 'damaged'], full: ['bad', 'trimming it frees most'], held: ['notice', 'old records wait']};
+const troubles = {damage: ['bad', 'damaged'], full: ['bad', 'trimming it frees most'], surge: ['notice', 'much more than usual'], silent: ['notice', 'silent'], held: ['notice', 'old records wait']};
 const columns = [['rate', 'Records/s'], ['records', 'Records'], ['size', 'Size'], ['newest', 'Last record']];
 
 export class Streams {

@@ -66,6 +66,9 @@ let ahead = 0;
 /** Tells what time it is at the server. */
 export function clock(serverTime) { ahead = new Date(serverTime) - Date.now(); }
 
+/** By how many milliseconds the clock of the server is ahead of the one here. */
+export const aheadOfHere = () => ahead;
+
 /** Now, at the server, in milliseconds since 1970. */
 export const now = () => Date.now() + ahead;
 
