@@ -91,6 +91,7 @@ func TestFindings(t *testing.T) {
 		"disk soon full":                     {checkup.State{Stats: &aof.Stats{HotNeeded: 60, HotBytes: 70}, Free: 50, History: since(60, func(i int, s *wire.Sample) { s.HotNeeded = int64(i) })}, "fills-up", false, "in 1h0m"},
 		"disk soon too full":                 {checkup.State{Stats: &aof.Stats{HotNeeded: 60, HotBytes: 70, HotSpare: 30}, Free: 50, History: since(60, func(i int, s *wire.Sample) { s.HotNeeded = int64(i) })}, "fills-up", false, "Appends fail for want of room in 30m"},
 		"a disk that the store fills":        {checkup.State{Disk: 1000 << 20, Free: 150 << 20, Stats: &aof.Stats{WarmBytes: 847 << 20}, Surge: checkup.Surge{Stream: "docker", Bytes: 2 << 20}}, "disk", false, `85 % full: this store takes 847.0 MiB of it, and other files 3.0 MiB.150.0 MiB are free. "docker" brings most, 2.0 MiB a minuteTrim streams`},
+		"a disk with copies":                 {checkup.State{Disk: 1000 << 20, Free: 150 << 20, Stats: &aof.Stats{Bucket: true, WarmBytes: 847 << 20}}, "disk", false, "`warm_budget` or `local_age`"},
 		"a disk with room":                   {checkup.State{Disk: 1000 << 20, Free: 151 << 20}, "", false, ""},
 		"a budget on a disk of others":       {checkup.State{Disk: 1000 << 20, Free: 500 << 20, Stats: &aof.Stats{HotNeeded: 60, HotBudget: 100}, History: since(60, func(i int, s *wire.Sample) { s.HotNeeded = int64(i) })}, "fills-up", false, "a larger budget"},
 		"a job of each hour":                 {checkup.State{Surge: checkup.Surge{Stream: "job", Bytes: 2 << 20, Times: 59}}, "", false, ""},

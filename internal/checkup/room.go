@@ -197,6 +197,8 @@ func (s *State) freeing(disk bool) string {
 		return "Trim streams, set limits for them, or give the store a larger budget, which needs a restart."
 	case s.byOthers():
 		return otherFiles
+	case s.Stats.Bucket && s.Stats.WarmBytes-s.Stats.WarmNeeded > s.Disk/2:
+		return "Most of it is packs that the bucket has too, and the store removes them when it needs their room. With `warm_budget` or `local_age` it does so earlier."
 	}
 	return "Trim streams, set limits for them, or give the store more room."
 }
