@@ -25,7 +25,7 @@ export class Now {
     this.app = app;
     this.verdict = el('section.verdict', {'aria-label': 'Is it all right?'});
     this.start = el('p', {hidden: true});
-    this.clocks = el('p.finding.notice', {hidden: true});
+    this.clocks = el('p.clocks.notice', {hidden: true});
     const plot = (title, text, ...series) => new Plot(title, text, series);
     const counted = (name, field) => ({name, between: 'none', pick: (s) => s[field] / this.seconds});
     const per = (n) => `${rate(n)}/s`;
