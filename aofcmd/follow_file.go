@@ -8,7 +8,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -156,6 +158,25 @@ func (s *shipper) with(ctx context.Context, use func(target) error) (notes strin
 	return s.said.all.String(), err
 }
 
+// keeping is with for a call that reads no lines. The files are looked at meanwhile: a server may take a request and never answer it.
+func (s *shipper) keeping(ctx context.Context, use func(target) error) (notes string, err error) {
+	ended := make(chan struct{})
+	var keeper sync.WaitGroup
+	defer keeper.Wait()
+	defer close(ended)
+	keeper.Go(func() {
+		for {
+			select {
+			case <-ended:
+				return
+			case <-time.After(quietMoment):
+			}
+			s.said.telling(func() { s.keepFiles(ctx) })
+		}
+	})
+	return s.with(ctx, use)
+}
+
 func (s *shipper) pause(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -232,7 +253,7 @@ func (s *shipper) step(ctx context.Context) (bool, error) {
 	var long *logfile.LongLineError
 	switch {
 	case errors.Is(err, logfile.ErrLost):
-		s.note("%s does not have the lines any more that were sent last, and neither has a file that it was rotated to, beside it or in a directory below. Lines that were written soon after these may be missing", s.path)
+		s.note("%s does not have the lines any more that were sent last, and neither has a file in %s or in a directory directly below it. Lines that were written soon after these may be missing", s.path, filepath.Dir(s.path))
 		return true, nil
 	case errors.As(err, &long):
 		s.leftOut(long.Size)
@@ -260,7 +281,7 @@ func (s *shipper) keepFiles(ctx context.Context) {
 		s.trouble.complain(ctx, s.path+": "+plain(err))
 	case !all && !s.many:
 		s.many = true
-		s.note("so many files of %s wait that the newest ones are not kept open. Lines are missing if such a file is removed before its turn", s.path)
+		s.note("more than 100 files of %s wait, or 1 GiB of removed ones, so the newest are not kept open. Lines are missing if such a file is removed before its turn", s.path)
 	}
 }
 
@@ -272,7 +293,7 @@ func (s *shipper) send(ctx context.Context, lines []byte) bool {
 	}
 	sends := &sending{After: s.lines.After(len(lines)), Free: s.refused >= mostRefused}
 	var batch aof.Batch
-	for line := range bytes.Lines(lines) {
+	for line := range bytes.Lines(bytes.Clone(lines)) { // the files are looked at while these are sent
 		line = bytes.TrimSuffix(line, []byte("\n"))
 		sends.Lines.add(line)
 		batch.Records = append(batch.Records, aof.Entry{Data: line, EventTime: eventTime(line)})
@@ -287,7 +308,7 @@ func (s *shipper) send(ctx context.Context, lines []byte) bool {
 		return false
 	}
 	var now standing
-	notes, err := s.with(ctx, func(to target) (err error) {
+	notes, err := s.keeping(ctx, func(to target) (err error) {
 		now, err = s.append(ctx, to, &batch)
 		return err
 	})
@@ -384,7 +405,7 @@ func (s *shipper) arrived(now standing) {
 // settle finds out how far the stream is, and whether the lines are there that were on their way.
 func (s *shipper) settle(ctx context.Context) error {
 	var now standing
-	notes, err := s.with(ctx, func(to target) (err error) {
+	notes, err := s.keeping(ctx, func(to target) (err error) {
 		now, err = s.stand(ctx, to)
 		return err
 	})

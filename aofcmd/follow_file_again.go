@@ -250,7 +250,7 @@ func longest(last []seqRecord, there map[uint64]bool) (ours series, behind int) 
 
 // read reads the lines of all files that there are, up to one at which it is to end.
 func (s *shipper) read(ends func(line []byte) bool) *logfile.Reader {
-	lines, _, err := logfile.Open(s.path, logfile.Past{Older: time.Unix(0, 0)})
+	lines, _, err := logfile.Open(s.path, logfile.Past{Older: time.Unix(0, 0), Places: s.noted.Past.Places})
 	lines.Hurry(true)
 	defer lines.Hurry(false)
 	for p := (&passer{lines: lines}); err == nil; {

@@ -128,3 +128,10 @@ func (s *saying) silent(text string) {
 		s.late(text)
 	}
 }
+
+// telling calls tell, which may tell of troubles, while nothing else does.
+func (s *saying) telling(tell func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	tell()
+}

@@ -2,6 +2,7 @@ package aofcmd
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -212,8 +214,7 @@ func TestAnAppendInDoubtEnds(t *testing.T) {
 // Nothing is appended behind a gap, whether others append too or not.
 func TestAnAppendStopsAtAStoreThatWentBack(t *testing.T) {
 	for _, others := range [][]string{nil, {"x"}} {
-		var p *proxied
-		p = newProxied(t, ordersOf(t, nil, "0"), func(p *proxied, n int, w http.ResponseWriter, r *http.Request) bool {
+		p := newProxied(t, ordersOf(t, nil, "0"), func(p *proxied, n int, w http.ResponseWriter, r *http.Request) bool {
 			p.handler.Load().ServeHTTP(w, r)
 			if n == 2+len(others) {
 				p.serve(ordersOf(t, nil, "0", "1"))
@@ -291,6 +292,29 @@ func TestAShipperThatMayNotRead(t *testing.T) {
 	c.writes(s, "3\n")
 	c.wantText(fmt.Sprint(s.err), "was deleted since")
 	p.holds("web", "3")
+}
+
+// A file that is rotated and removed while the server does not answer an append is sent afterwards.
+func TestAShipperKeepsFilesWhileAnAppendHangs(t *testing.T) {
+	needSignals(t) // and files that can be removed while they are open
+	var s *shipper
+	p := newProxied(t, ordersOf(t, nil), func(_ *proxied, n int, _ http.ResponseWriter, _ *http.Request) bool {
+		if n > 1 {
+			return false
+		}
+		err := errors.Join(os.Rename(s.path, s.path+".1"), os.WriteFile(s.path, []byte("2\n"), 0o600))
+		for written, looked := time.Now(), false; !looked; runtime.Gosched() {
+			s.said.telling(func() { looked = s.looked.After(written) })
+		}
+		if err = errors.Join(err, os.Remove(s.path), os.WriteFile(s.path, []byte("3\n"), 0o600)); err != nil {
+			t.Error(err)
+		}
+		return false
+	})
+	var c *cli
+	c, s = p.shipsTo("all", "1\n")
+	c.sends(s)
+	p.holds("web", "1 2 3")
 }
 
 // A store that wants appends to wait for room has the command wait, as it has its own program.

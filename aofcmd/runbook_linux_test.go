@@ -39,8 +39,10 @@ var situations = map[string][]situation{
 	"Clients are refused":         {{"lost tokens", lostTokens}, {"an expired token", anExpiredToken}},
 	"The disk is lost":            {{"with a bucket", aLostDisk}},
 	"Somebody deleted or trimmed the wrong thing": {
-		{"with a backup", deletedWithABackup}, {"the stream is there again", deletedAndSentAgain},
-		{"without a backup", deletedWithoutABackup}, {"appended", aWrongAppend},
+		{"with a backup", deletedWithABackup},
+		{"the stream is there again", deletedAndSentAgain},
+		{"without a backup", deletedWithoutABackup},
+		{"appended", aWrongAppend},
 	},
 	"Somebody has to be forgotten":                 {{"in store, bucket and backup", peopleToForget}, {"in a store that was moved", forgettingAfterAMove}},
 	"Somebody used a copy of the store":            {{"the original goes on", aStartedCopy}},
