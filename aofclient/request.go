@@ -323,7 +323,8 @@ func isType(res *http.Response, want string) bool {
 type sending struct {
 	parts [][]byte
 	size  int64
-	// honest says that a transport asks for the body once more only if nothing of it was done.
+	// honest says that a transport asks for the body once more only if nothing of it was done. That of package http does so behind a reset with
+	// PROTOCOL_ERROR too (golang/go#47635), which no server of aof sends for a request that it has taken.
 	honest bool
 
 	mu      sync.Mutex

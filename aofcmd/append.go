@@ -341,20 +341,6 @@ func (ap *appender) expected(ctx context.Context) error {
 	return ap.compare(ctx, &aof.MismatchError{Stream: ap.done.Stream, Expected: ap.expect, Next: next})
 }
 
-// holds counts what was read and is not appended, if that is much: whoever waits for input holds nothing.
-func (ap *appender) holds(unfinished cutter) error {
-	const counts = 256 << 10
-	now := int64(unfinished.holds()+ap.bytes) / counts * counts
-	if ap.hold == nil || now == ap.held {
-		return nil
-	}
-	if err := ap.hold(now - ap.held); err != nil {
-		return &failure{code: exitUnavailable, err: err, what: plain(err)}
-	}
-	ap.held = now
-	return nil
-}
-
 // input appends one input, which may be the last.
 func (ap *appender) input(ctx context.Context, r io.Reader, records cutter, last bool) error {
 	stop := make(chan struct{})
@@ -373,7 +359,7 @@ func (ap *appender) input(ctx context.Context, r io.Reader, records cutter, last
 			if _, asText := records.(*splitter); asText && !begun {
 				ap.noteEncoding(c.data)
 			}
-			if err := ap.holds(records); err != nil {
+			if err := ap.holds(records, len(c.data)); err != nil {
 				return err
 			}
 			records.feed(c.data)
@@ -385,6 +371,12 @@ func (ap *appender) input(ctx context.Context, r io.Reader, records cutter, last
 				if err := ap.take(ctx, records); err != nil || ended {
 					return err
 				}
+			}
+			if len(c.data) < chunkBytes/8 { // the input may pause
+				ap.records, ap.ends = nil, nil
+			}
+			if err := ap.holds(records, 0); err != nil {
+				return err
 			}
 			if c.err != nil {
 				return fmt.Errorf("read %s: %w", ap.in, c.err)

@@ -29,6 +29,14 @@ func (ap *appender) take(ctx context.Context, records cutter) error {
 				return err
 			}
 		}
+		if ap.piece && len(ap.records) == shipLines { // no shipper sends more
+			return errOverBatch
+		}
+		if len(ap.records) == cap(ap.records) { // short records take many times their bytes
+			if err := ap.holds(records, len(ap.records)*entryBytes); err != nil {
+				return err
+			}
+		}
 		entry := aof.Entry{Data: record}
 		if timed, is := records.(timedCutter); is {
 			entry.EventTime = timed.eventTime()
@@ -70,7 +78,7 @@ func (ap *appender) hand(ctx context.Context, records []aof.Entry, ends []int64)
 	first, err := ap.to.append(ctx, &aof.Batch{Records: records, ExpectNext: ap.expect, Ack: aof.AckAccepted})
 	if isTooLarge(err) && n > 1 {
 		if ap.piece {
-			return &failure{code: exitUsage, err: err, what: overBatch, do: "send less at once"}
+			return errOverBatch
 		}
 		if err := ap.hand(ctx, records[:n/2], ends[:n/2]); err != nil {
 			return err

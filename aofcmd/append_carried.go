@@ -53,6 +53,23 @@ func (a *app) carried(ctx context.Context, ap *appender, ins inputs, cut func(li
 	})
 }
 
+// entryBytes is what a gathered record takes beside its data.
+const entryBytes = 64
+
+// holds counts what was read and is not appended, if that is much: a command that waits for input holds nothing. more is about to be taken.
+func (ap *appender) holds(unfinished cutter, more int) error {
+	const counts = 64 << 10
+	now := int64(unfinished.holds()+more+cap(ap.records)*entryBytes) / counts * counts
+	if ap.hold == nil || now == ap.held {
+		return nil
+	}
+	if err := ap.hold(now - ap.held); err != nil {
+		return &failure{code: exitUnavailable, err: err, what: plain(err)}
+	}
+	ap.held = now
+	return nil
+}
+
 // sent is an input that was opened elsewhere.
 type sent struct {
 	next func() (io.Reader, error)
@@ -73,6 +90,8 @@ const behindFlag = "behind"
 
 // overBatch says that a piece is too large for one batch.
 const overBatch = "this is too much for one batch"
+
+var errOverBatch error = &failure{code: exitUsage, err: aof.ErrTooLarge, what: overBatch, do: "send less at once"}
 
 // piece is the report of an append that a shipper makes. It also says where the stream is, by which the shipper knows its records again.
 type piece struct {

@@ -403,3 +403,25 @@ func TestAnInputThatIsComparedGoesOnWhereItWasExpected(t *testing.T) {
 		}
 	}
 }
+
+// A piece of more lines than any shipper sends is refused while it is cut, although a batch could have them.
+func TestAPieceHasALargestNumberOfRecords(t *testing.T) {
+	f := newFar(t, nil)
+	for lines, want := range map[int]int{shipLines: exitDone, shipLines + 1: exitUsage} {
+		if r := f.raw("append:orders", strings.Repeat("\n", lines), "append orders --follow"); r.code != want || (want == exitUsage) != strings.Contains(r.stderr, "this is too much for one batch") {
+			t.Errorf("%d lines: %+v", lines, r)
+		}
+	}
+}
+
+// A full store tells a caller how far it came, and of no stream that the caller may not see.
+func TestAFullStoreNamesNoStreamToAStranger(t *testing.T) {
+	for _, may := range []bool{true, false} {
+		var said strings.Builder
+		a := &app{err: &said, caller: &aofhttp.Caller{May: func(aofhttp.Right, string) bool { return may }}}
+		code := a.complain(t.Context(), &stoppedError{far: "1 record is durable", err: &aof.FullError{Pinned: []string{"secret"}}})
+		if code != exitIO || strings.Contains(said.String(), "secret") != may || !strings.Contains(said.String(), "1 record is durable") {
+			t.Errorf("%d: %s", code, &said)
+		}
+	}
+}

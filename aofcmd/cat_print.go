@@ -149,10 +149,17 @@ func (p *printer) print(r aof.Record) error {
 	if p.cursors {
 		cursor = p.place()
 	}
+	var large []byte // as JSON it can be six times as long, so that is never in memory
+	if len(r.Data) > 32<<10 {
+		large, r.Data = r.Data, nil
+	}
 	if p.named {
 		p.line = wire.AppendNamed(p.line[:0], p.name, p.position.ID, &r, cursor)
 	} else {
 		p.line = wire.AppendRecord(p.line[:0], p.stream, &r, cursor)
+	}
+	if large != nil {
+		return wire.WriteWith(p.w, p.line, large)
 	}
 	_, err := p.w.Write(p.line)
 	return err

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/internal/checkup"
 	"github.com/aof2/aof/object"
 )
@@ -204,12 +205,27 @@ func (a *app) complain(ctx context.Context, err error) int {
 	if errors.As(context.Cause(ctx), &end) && errors.Is(err, context.Canceled) {
 		err = end.of(err)
 	}
+	var full *aof.FullError
+	if a.caller != nil && errors.As(err, &full) && slices.ContainsFunc(full.Pinned, func(name string) bool { return a.may(aofhttp.List, name) != nil }) {
+		err = withoutNames(err, full)
+	}
 	f := classify(err)
 	if a.lockWait > 0 && errors.Is(err, aof.ErrLocked) {
 		f.do = "wait longer with --lock-wait, " + f.do
 	}
 	fmt.Fprintf(a.err, "aof: %s\n%s", f.what, advice(f.do))
 	return f.code
+}
+
+// withoutNames is the error of a full store for a caller that may not know of all streams which it names. How far the verb came stays.
+func withoutNames(err error, full *aof.FullError) error {
+	nameless := *full
+	nameless.Pinned = nil
+	var stopped *stoppedError
+	if errors.As(err, &stopped) {
+		return &stoppedError{far: stopped.far, do: stopped.do, err: &nameless}
+	}
+	return &nameless
 }
 
 // of is what became of a verb that was ended for this reason.
@@ -331,6 +347,7 @@ var causes = []struct {
 	{aof.ErrFull, exitIO, "free space on that disk, trim streams with `aof trim`, or raise hot_budget and warm_budget" + runAgain},
 	{syscall.EROFS, exitUnavailable, "the disk is read-only: look with ls, info, segments, verify and cat --read-only"},
 	{fs.ErrPermission, exitUnavailable, "run as a user who may write there, or look with ls, info, segments, verify and cat --read-only"},
+	{syscall.ENOLCK, exitIO, "put the store on a local disk, or mount that file system with locks" + runAgain},
 	{syscall.EMFILE, exitIO, "let the program have more files open, which `ulimit -n` shows and sets" + runAgain},
 	{syscall.EFBIG, exitIO, "let the program write larger files, which `ulimit -f` shows and sets, or lower hot_file_size" + runAgain},
 	{syscall.EIO, exitIO, "look at the disk and at the system's log. `aof verify` shows what is still whole"},

@@ -122,6 +122,9 @@ func (s *splitter) next() (record []byte, ok bool, err error) {
 		record = s.buf[s.start:]
 		s.start, s.scanned = len(s.buf), len(s.buf)
 	default:
+		if cap(s.buf) > 2*chunkBytes && len(s.buf)-s.start < chunkBytes { // a long record is over, and the input may pause
+			s.buf, s.before, s.start = bytes.Clone(s.buf[s.start:]), s.before+int64(s.start), 0
+		}
 		s.scanned = max(s.start, len(s.buf)-len(s.delimiter)+1)
 		if int64(s.scanned-s.start) > s.limit {
 			return nil, false, tooLong(s.part(), s.count+1, s.limit)
