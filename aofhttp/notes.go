@@ -41,7 +41,11 @@ type notes struct {
 // recall begins with the notes of the last program, and returns its events. What is from a time that has not come yet was written by another clock.
 func (h *History) recall(now time.Time) []wire.Event {
 	n, err := readNotes(h.file)
-	if err != nil || n.Since.IsZero() || n.Since.After(now) {
+	if err != nil || n.Since.IsZero() {
+		return nil
+	}
+	h.store.NoteDamage(slices.DeleteFunc(n.Damage, func(d aof.KnownDamage) bool { return d.File == "" && !d.Write })) // nobody would know when that is over
+	if n.Since.After(now) {                                                                                           // the clock went back, which mends no damage
 		return nil
 	}
 	for _, l := range n.Lives {
@@ -55,7 +59,6 @@ func (h *History) recall(now time.Time) []wire.Event {
 			h.kept = append(h.kept, s)
 		}
 	}
-	h.store.NoteDamage(slices.DeleteFunc(n.Damage, func(d aof.KnownDamage) bool { return d.File == "" && !d.Write })) // nobody would know when that is over
 	h.watch.mu.Lock()
 	defer h.watch.mu.Unlock()
 	h.watch.since, h.watch.verified = n.Since, n.Verified
