@@ -251,7 +251,7 @@ func classify(err error) failure {
 	var stopped *stoppedError
 	if errors.As(err, &stopped) {
 		f.what = classifyCause(stopped.err).what + ". " + sentence(stopped.far)
-		if stopped.do != "" && f.do != "" {
+		if stopped.do != "" && f.do != "" && !strings.HasPrefix(f.do, stopped.do) {
 			f.do = strings.TrimSuffix(f.do, runAgain)
 			if strings.Contains(f.do, ". ") {
 				f.do += ". Then " + stopped.do
