@@ -135,7 +135,6 @@ type flipped struct {
 	at          int
 	stream      string // "" when the damage is nobody's, or it cannot be known whose
 	first, last aof.Seq
-	others      bool // records of other streams are damaged too
 }
 
 // places lists a place in each region of a hot file.
@@ -164,9 +163,6 @@ func places(f hotFile, sealed bool, first aof.Seq) []flipped {
 	}
 	if sealed {
 		list[13].stream, list[13].first, list[13].last = "other", 7, 8
-		for i := 14; i < 18; i++ {
-			list[i].stream, list[i].first, list[i].last, list[i].others = "orders", first, first+19, true
-		}
 		list = append(list,
 			flipped{name: "head of the run index", at: f.end + 1},
 			flipped{name: "run index", at: f.end + 60},
@@ -199,7 +195,7 @@ func TestAFlippedBitAnywhereIsReportedWithItsPlaceAndRecords(t *testing.T) {
 			report := decode[verifyReport](t, r.stdout)
 			f.expect(t, report)
 			switch {
-			case f.stream != "orders" || f.others:
+			case f.stream != "orders":
 			case report.Hidden:
 				c.fails(exitDamage, []string{"nothing that is known of stream other is damaged, but damage elsewhere may hide records of it"}, "verify", "other")
 			default:
@@ -221,7 +217,7 @@ func (f flipped) expect(t *testing.T, report verifyReport) {
 		switch {
 		case d.Stream == f.stream && d.First == f.first && d.Last == f.last:
 			attributed = true
-		case d.Stream != "" && !f.others:
+		case d.Stream != "":
 			t.Errorf("records that are whole are called damaged: %+v", d)
 		}
 	}

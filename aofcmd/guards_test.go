@@ -31,7 +31,7 @@ func TestTheRightToReadIsForEachStream(t *testing.T) {
 	}
 }
 
-// Commands that wait for input take nothing from those who append, and what they have read counts.
+// Commands that wait for input take nothing from those who append.
 func TestCommandsThatWaitHoldNothing(t *testing.T) {
 	f := newFar(t, nil)
 	var log bytes.Buffer
@@ -94,27 +94,38 @@ func TestCommandsThatWaitHoldNothing(t *testing.T) {
 		}
 	}
 	post(http.StatusCreated)
-	var full []waiting
-	for range 3 { // of which all together are too much
-		c := begin("new")
-		_, _ = c.in.Write(make([]byte, 5<<20)) // it fails if that is refused
-		full = append(full, c)
-	}
-	refused := 0
-	for _, c := range append(full, idle...) {
+	for _, c := range append(idle, begin("new")) {
 		_ = c.in.Close()
-		if code := <-c.code; code == exitUnavailable && strings.Contains(c.errs.String(), "as much as it can hold") {
-			refused++
-		} else if code != exitDone {
+		if code := <-c.code; code != exitDone {
 			t.Errorf("exit code %d: %s", code, c.errs.String())
 		}
 	}
-	if refused == 0 {
-		t.Error("what commands have read does not count")
-	}
-	post(http.StatusCreated)
 	if !strings.Contains(log.String(), `audit: ended" command="append new" caller=somebody`) {
 		t.Errorf("the log does not say who made a stream:\n%s", log.String())
+	}
+}
+
+// What a command has read counts until it is appended, and the command ends where that is refused.
+func TestWhatACommandHasReadCounts(t *testing.T) {
+	f := newFar(t, nil)
+	for size, want := range map[int]int{1 << 20: exitDone, 8 << 20: exitUnavailable} {
+		var held, most int64
+		var errs bytes.Buffer
+		in := io.MultiReader(bytes.NewReader(make([]byte, size)), strings.NewReader("\n"), strings.NewReader("short\n"))
+		code := Command(f.store, f.dir)(t.Context(), &aofhttp.Command{
+			Args: []string{"append", "orders"}, Out: io.Discard, Err: &errs, Input: func() (io.Reader, error) { return in, nil },
+			Hold: func(bytes int64) error {
+				if held+bytes > 4<<20 {
+					return aofhttp.NewProblem("busy", "too much")
+				}
+				held += bytes
+				most = max(most, held)
+				return nil
+			},
+		})
+		if code != want || most < 1<<20 || want == exitDone && held != 0 {
+			t.Errorf("a record of %d bytes: exit code %d, %d bytes held at most and %d at the end; %s", size, code, most, held, &errs)
+		}
 	}
 }
 
