@@ -245,6 +245,8 @@ func (s *Store) acted(e coordinator.Event) {
 func (s *Store) NoteDamage(found []KnownDamage) {
 	for _, d := range found {
 		switch id := idIn(d.File); {
+		case s.renews(d.File):
+			continue
 		case d.File == warm.Name(id):
 			s.tier.Doubt(id) // the bucket may have it
 		case d.isInBucket():
@@ -289,6 +291,9 @@ func (s *Store) Mended(d Damage) bool {
 	case dir == snapshot.Dir+"/":
 		entries, err := s.fs.List(snapshot.Dir)
 		return err == nil && !slices.ContainsFunc(entries, func(e fsys.Entry) bool { return dir+e.Name == d.File })
+	case cold.IsSnapshot(d.File):
+		m := s.coordinator.Mover()
+		return m != nil && m.Bucket.Head.State().Replaced(d.File)
 	case id == 0:
 		return false
 	case dir == "journal/":

@@ -60,7 +60,7 @@ type RestoredStream struct {
 type MissingObject struct {
 	Key  string
 	Want int64 // bytes
-	Has  int64 // -1 if there is no such object
+	Has  int64 // -1 if there is no such object; as many as Want if it was read and is damaged
 }
 
 // missingObjects describes what a bucket lacks.

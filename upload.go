@@ -99,10 +99,10 @@ func (s *Store) uploadErr() error {
 	return translate(cmp.Or(m.Fenced(), trouble, away, m.Bound()))
 }
 
-// CheckBucket finds out whether the bucket is there and still this store's. Otherwise the store finds that out when it has something to upload,
-// which can be weeks later. What is found is in Stats too, as UploadErr and BucketSeen.
+// CheckBucket finds out whether the bucket is there and still this store's, and has its snapshot written again if that is lost. Otherwise the
+// store finds that out when it has something to upload, which can be weeks later. What is found is in Stats too, as UploadErr and BucketSeen.
 //
-// It costs a small request, and none if the answer is known: for two minutes that all is right, for one that it is not, and for ten seconds if it
+// It costs two small requests, and none if the answer is known: for two minutes that all is right, for one that it is not, and for ten seconds if it
 // is called again within twelve, as by somebody who waits for a change. Then what has failed is tried again too. So whoever watches a store may
 // call it each time before looking at Stats. If ctx has ended, it does not wait, and the answer is in Stats later. Without a bucket it returns nil.
 func (s *Store) CheckBucket(ctx context.Context) error {
@@ -164,6 +164,8 @@ func (s *Store) uploading(goal *mover.Goal, act uint64, moved bool) (again <-cha
 // that was restored from the bucket. That other store can no longer change the bucket. AdoptBucket looks first whether everything is
 // still there that this store has nowhere else, and refuses with a *MissingError if not; then it uploads, like Upload. A bucket
 // that belongs to neither this store nor a copy of it is ErrFenced.
+//
+// It also writes the head of the bucket anew, the object "owner", if that is gone. A damaged one has to be removed first.
 //
 // Call it also to confirm that a store which was copied or moved has no other copy in use: see EventMoved.
 func (s *Store) AdoptBucket(ctx context.Context) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/aof2/aof/internal/locator"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/snapshot"
+	"github.com/aof2/aof/internal/tier/cold"
 )
 
 // Verify reads every byte of the journal and of the packs on the disk, and checks all checksums and
@@ -34,7 +35,9 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 		return nil, err
 	}
 	for _, d := range rep.Damage {
-		s.events.damage(KnownDamage{Damage: d}, s.events.emit)
+		if !s.renews(d.File) {
+			s.events.damage(KnownDamage{Damage: d}, s.events.emit)
+		}
 	}
 	if len(o.Streams) == 0 {
 		s.events.harmed.read(began, o.Cold || rep.NotRead == 0)
@@ -48,14 +51,14 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 }
 
 // MissingObjects lists the bucket, and returns the objects that the store needs but that are
-// missing, or have another size. It takes one request for a thousand objects and reads none; Verify
-// with VerifyOptions.Cold reads them all. Objects whose packs are on the disk are uploaded again;
-// Upload waits for that.
+// missing, or have another size. It takes one request for a thousand objects and reads no pack; Verify
+// with VerifyOptions.Cold reads them all. It does read the head of the bucket and its snapshot, with which a restore begins.
+// The snapshot, and objects whose packs are on the disk, are uploaded again; Upload waits for that. For the head, see AdoptBucket.
 func (s *Store) MissingObjects(ctx context.Context) ([]MissingObject, error) {
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
-	missing, err := s.below.Missing(ctx)
+	missing, objects, err := missingFrom(ctx, s.below)
 	if closed := s.use(ctx); err != nil && closed != nil {
 		return nil, closed
 	}
@@ -63,7 +66,46 @@ func (s *Store) MissingObjects(ctx context.Context) ([]MissingObject, error) {
 		m.Restock(missing)
 		s.journal.Nudge()
 	}
-	return missingObjects(missing), translate(err)
+	for _, o := range objects {
+		s.renews(o.Key)
+	}
+	return objects, translate(err)
+}
+
+// missingFrom returns the packs that a bucket lacks, and all objects that it does.
+func missingFrom(ctx context.Context, below *locator.Locator) ([]cold.Missing, []MissingObject, error) {
+	missing, err := below.Missing(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	objects := missingObjects(missing)
+	broken, err := below.Broken(ctx)
+	if broken != nil {
+		objects = append(objects, MissingObject(*broken))
+	}
+	return missing, objects, err
+}
+
+// renews has a snapshot written again that the bucket has lost, and reports whether a file is a snapshot there or the head. The mover knows
+// when damage to these is over, so they are not in Damaged.
+func (s *Store) renews(file string) bool {
+	if m := s.coordinator.Mover(); m != nil && cold.IsSnapshot(file) {
+		m.Loses(file)
+	}
+	return cold.IsSnapshot(file) || cold.IsHead(file)
+}
+
+// beginning verifies what a restore begins with.
+func (w *verifying) beginning(ctx context.Context) ([]Damage, error) {
+	b, err := w.below.Broken(ctx)
+	if b == nil {
+		return nil, w.settled(err)
+	}
+	problem := "the object does not verify"
+	if b.Has < 0 {
+		problem = "the object is missing"
+	}
+	return []Damage{{File: b.Key, Length: b.Want, Problem: "a restore begins here: " + problem}}, nil
 }
 
 // Files lists the hot files, oldest first.
@@ -101,6 +143,13 @@ func verify(ctx context.Context, fsy fsys.FS, j *journal.Journal, ledger *ledger
 	w := verifying{fs: fsy, journal: j, ledger: ledger, below: below, v: v, total: total, remote: o.Cold, progress: o.Progress, verified: map[uint64]bool{}}
 	if err := w.all(ctx, files); err != nil {
 		return nil, err
+	}
+	if o.Cold && only == nil {
+		broken, err := w.beginning(ctx)
+		if err != nil {
+			return nil, err
+		}
+		rep.Damage = append(rep.Damage, broken...)
 	}
 	rep.Files, rep.Packs, rep.NotRead = w.files, w.packsRead, w.notRead
 	rep.Frames, rep.Records, rep.Bytes = v.Frames, v.Records, v.Bytes

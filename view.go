@@ -262,11 +262,11 @@ func (v *View) parts() map[string]bool {
 	return names
 }
 
-// MissingObjects lists the bucket, and returns the objects that the store needs but that are missing, or have another size.
+// MissingObjects is Store.MissingObjects for the view, and uploads nothing.
 // Objects that the running program has just erased can be among them; call Inspect again then.
 func (v *View) MissingObjects(ctx context.Context) ([]MissingObject, error) {
-	missing, err := v.loaded.below.Missing(ctx)
-	return missingObjects(missing), translate(err)
+	_, objects, err := missingFrom(ctx, v.loaded.below)
+	return objects, translate(err)
 }
 
 // Close closes the files.

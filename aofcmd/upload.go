@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ If a copy of this store was used with the same bucket, or a store was restored f
 bucket is theirs. --adopt takes it back for this directory, once it has looked that nothing is
 missing; the other store can no longer change it. It also confirms that a store which was
 copied or moved has no other copy in use, so that the bucket need not keep what another one
-may need.
+may need. And it writes the object "owner" anew if that is gone; remove a damaged one first.
 
 At the end, upload lists the bucket to check that every object is there. What is missing and
 on the disk is uploaded again; for the rest, upload says how much it is. If the bucket is at
@@ -157,7 +158,7 @@ func uploadAll(ctx context.Context, s *aof.Store) error {
 		return err
 	}
 	if missing, err = s.MissingObjects(ctx); len(missing) > 0 {
-		return &failure{code: exitDamage, what: missingText(missing), do: copyRest + ". All else is there"}
+		return &failure{code: exitDamage, what: missingText(missing), do: cmp.Or(wayOut(missing[len(missing)-1].Key), copyRest+". All else is there")}
 	}
 	return err
 }

@@ -28,11 +28,12 @@ whose or how many, verify says so. It takes no lock, changes nothing, and checks
 at the moment it starts. If all is intact, aof serve no longer tells of damage from before.
 
 Packs that are only in the bucket are not read, and verify says how many there are. Use
---tier all to read them, from the bucket of the setting cold.
+--tier all to read them, from the bucket of the setting cold, and what a restore begins with:
+the object "owner" and the snapshot that it names.
 
 With --objects, verify only lists the bucket, to check that every object is there and has the
-right size. That takes one request for a thousand objects, and reads nothing, not even on the
-disk.
+right size. That takes one request for a thousand objects, and reads nothing but those two,
+not even on the disk.
 
 Files are journal files. Records that are in a journal file and in a pack are read in both
 and count once; their frames and bytes count in each.
@@ -46,7 +47,7 @@ which is not damage:
    "frames":2,"records":3,"bytes":4280,"not_read":0,"damage":[{"file":"journal/0000000000000001.aof",
    "offset":4200,"length":80,"stream":"s","first":1,"last":2,"problem":"why"}],
    "read_only":"why","hidden":true,"torn_bytes":0}
-With --objects, has is -1 for an object that does not exist:
+With --objects, has is -1 for an object that does not exist, and want for one that is damaged:
   {"dir":"d","snapshot":false,"ok":false,"objects":12,"bytes":90000,
    "missing":[{"key":"packs/1-1.pack.zst","want":9000,"has":-1}]}`,
 		Example: "  aof verify\n  aof verify --tier all --cold s3://backups/orders\n  aof verify --objects\n  aof verify orders --json | jq .damage",
@@ -59,7 +60,7 @@ With --objects, has is -1 for an object that does not exist:
 			}
 			a.checks = true
 			if objects && (len(args) > 0 || cmd.Flags().Changed("tier")) {
-				return usagef("leave them out", "--objects lists the whole bucket and reads nothing: it goes with neither STREAM nor --tier")
+				return usagef("leave them out", "--objects lists the whole bucket and reads no records: it goes with neither STREAM nor --tier")
 			}
 			if objects {
 				return a.verifyObjects(cmd.Context())
@@ -71,7 +72,7 @@ With --objects, has is -1 for an object that does not exist:
 		},
 	}
 	cmd.Flags().Var(&tier, "tier", "what to read: only the disk, or the bucket as well")
-	cmd.Flags().BoolVar(&objects, "objects", false, "only check that the bucket has every object, without reading any")
+	cmd.Flags().BoolVar(&objects, "objects", false, "only check that the bucket has every object, without reading any pack")
 	return a.jsonFlag(a.lookFlags(cmd))
 }
 

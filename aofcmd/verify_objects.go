@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/aof2/aof"
 )
@@ -18,7 +19,7 @@ type objectsReport struct {
 	Missing []missingObject `json:"missing"`
 }
 
-// verifyObjects looks whether the bucket has every object, and reads none.
+// verifyObjects looks whether the bucket has every object, and reads no pack.
 func (a *app) verifyObjects(ctx context.Context) error {
 	report, err := a.listObjects(ctx)
 	if first := report.Missing; err == nil && report.Snapshot && len(first) > 0 { // the program may have deleted them meanwhile
@@ -33,7 +34,13 @@ func (a *app) verifyObjects(ctx context.Context) error {
 	if report.OK {
 		return unwritten
 	}
-	return errors.Join(&failure{code: exitDamage, what: missing(len(report.Missing)), do: "run `aof upload`, which puts there again what lies on this disk too. Then " + copyRest}, unwritten)
+	do := "run `aof upload`, which puts there again what lies on this disk too. Then " + copyRest
+	if way := wayOut(report.Missing[len(report.Missing)-1].Key); way != "" && len(report.Missing) == 1 {
+		do = way
+	} else if way != "" {
+		do = way + ". For the packs, " + do
+	}
+	return errors.Join(&failure{code: exitDamage, what: missing(len(report.Missing)), do: do}, unwritten)
 }
 
 func (a *app) listObjects(ctx context.Context) (report objectsReport, err error) {
@@ -54,9 +61,14 @@ func (a *app) listObjects(ctx context.Context) (report objectsReport, err error)
 
 func (r objectsReport) text(w io.Writer) {
 	for _, o := range r.Missing {
-		if o.Has < 0 {
+		switch {
+		case o.Has == o.Want:
+			fmt.Fprintf(w, "damaged: %s\n", o.Key)
+		case o.Want == 0:
+			fmt.Fprintf(w, "missing: %s\n", o.Key)
+		case o.Has < 0:
 			fmt.Fprintf(w, "missing: %s, %s\n", o.Key, sizeText(o.Want))
-		} else {
+		default:
 			fmt.Fprintf(w, "missing: %s has %s, not %s\n", o.Key, plural(o.Has, "byte"), plural(o.Want, "byte"))
 		}
 	}
@@ -69,6 +81,17 @@ func (r objectsReport) text(w io.Writer) {
 }
 
 func missing(n int) string { return plural(n, "object is missing", "objects are missing") }
+
+// wayOut is what to do about an object that a restore begins with, "" for any other.
+func wayOut(key string) string {
+	switch {
+	case strings.HasPrefix(key, "snapshots/"):
+		return "nothing can be restored from the bucket until `aof upload` has written its snapshot again"
+	case key == "owner":
+		return "nothing can be restored from the bucket without its object `owner`: remove it if it is there, and `aof upload --adopt` writes it anew"
+	}
+	return ""
+}
 
 // copyRest is what to do about objects that are missing and lie nowhere else.
 const copyRest = "copy the rest from the bucket that the store used before, or from a copy of it"

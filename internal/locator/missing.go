@@ -19,6 +19,21 @@ func (l *Locator) Missing(ctx context.Context) (missing []cold.Missing, err erro
 	return missing, err
 }
 
+// Broken reads what a restore begins with, and returns what of it cannot be read, nil for nothing. A store that has uploaded nothing expects nothing.
+func (l *Locator) Broken(ctx context.Context) (broken *cold.Broken, err error) {
+	uploaded := 0
+	l.Ledger.Read(func(c *catalog.Catalog) {
+		if !c.Parted() { // else the bucket is that of the original
+			uploaded, _ = c.Uploaded()
+		}
+	})
+	if l.Cold == nil || uploaded == 0 {
+		return nil, nil
+	}
+	err = l.Cold.Patiently(ctx, func() (err error) { broken, err = l.Cold.Broken(ctx); return err })
+	return broken, err
+}
+
 // Stored are the objects that the bucket should have and a restore needs, also those that it needs until a merged pack has one.
 func Stored(l *ledger.Ledger) (want []cold.Known) {
 	l.Read(func(c *catalog.Catalog) {

@@ -48,5 +48,5 @@ func (cs *Copies) left(c *catalog.Catalog, goal *Goal, cutting bool) (waiting bo
 		}
 		lost = append(lost, err)
 	}
-	return waiting || goal.told > cs.mu.shipped, lost
+	return waiting || goal.told > cs.mu.shipped || cs.mu.looked && cs.Bucket.Head.State().Lost(), lost
 }

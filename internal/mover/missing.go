@@ -1,7 +1,9 @@
 package mover
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/locator"
@@ -53,14 +55,34 @@ func (o *owner) isOlder() bool {
 	return known && o.Bucket.Packs.Has(o.ctx, locator.Object(last, state)) != nil
 }
 
+// headless lists the sizes of the objects in a bucket that is adopted and has no head, by their keys. It may have lost nothing else.
+func (o *owner) headless() (map[string]int64, error) {
+	if !o.adopts {
+		return nil, nil
+	}
+	if _, err := o.Bucket.Head.Look(o.ctx); !errors.Is(err, cold.ErrNoHead) || errors.Is(err, fs.ErrNotExist) {
+		return nil, nil // the claim meets that too
+	}
+	return cold.Sizes(o.ctx, o.Bucket.Packs.Objects())
+}
+
+// Loses has another snapshot shipped, if the newest in the bucket is the one of that key.
+func (m *Mover) Loses(key string) {
+	m.Bucket.Head.Loses(key)
+	m.Journal.Rouse() // the bucket is taken by a decision
+	m.Wake()
+}
+
 // compare looks whether a bucket has what it should that is at another address than before, or was not told of all: it may be a copy
 // that is not complete, or an older one. One that lacks what lies nowhere else is not changed, so that the rest can be copied; and that is looked for again.
-func (o *owner) compare(state cold.State, behind bool) (err error) {
+func (o *owner) compare(state cold.State, behind bool, there map[string]int64) (err error) {
 	var missing []cold.Missing
 	switch {
 	case state.Empty:
 		for _, k := range locator.Stored(o.Ledger) {
-			missing = append(missing, cold.Missing{Known: k, Has: -1})
+			if there[cold.Key(k.Claim, k.ID)] != k.Size {
+				missing = append(missing, cold.Missing{Known: k, Has: -1})
+			}
 		}
 	case state.Moved, behind && o.isOlder():
 		missing, err = locator.Absent(o.ctx, o.Ledger, o.Bucket.Packs)

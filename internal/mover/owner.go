@@ -27,6 +27,10 @@ type owner struct {
 func (o *owner) look() (take catalog.Claimed, err error) {
 	known := cold.Standing{Store: o.Store, Anew: o.Bucket.Anew || o.adopts, Adopts: o.adopts}
 	var owed uint64
+	there, err := o.headless()
+	if err != nil {
+		return take, err
+	}
 	o.Ledger.Read(func(c *catalog.Catalog) {
 		known.Parted = c.Parted()
 		known.Anew = known.Anew || known.Parted
@@ -35,7 +39,7 @@ func (o *owner) look() (take catalog.Claimed, err error) {
 		}
 		known.Uploaded, _ = c.Uploaded()
 		for pack := range c.Stored() {
-			if f, _ := c.PackFile(pack.Pack); f.Evicted && f.Needed { // others are about to be dropped
+			if f, _ := c.PackFile(pack.Pack); f.Evicted && f.Needed && there[cold.Key(f.Claim, pack.Pack)] != f.Size { // others are about to be dropped
 				known.Evicted++
 			}
 		}
@@ -46,7 +50,7 @@ func (o *owner) look() (take catalog.Claimed, err error) {
 	}
 	state := o.Bucket.Head.State()
 	if !o.looked() {
-		if err := o.compare(state, owed > state.Shipped); err != nil {
+		if err := o.compare(state, owed > state.Shipped, there); err != nil {
 			return take, err
 		}
 	}

@@ -108,7 +108,7 @@ func (o *owner) ship() error {
 func (o *owner) renews() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return len(o.beforeLocked()) > 0
+	return len(o.beforeLocked()) > 0 || o.Bucket.Head.State().Lost()
 }
 
 // decided are the packs of which it is decided that they were uploaded, and of which the bucket has not been told.

@@ -13,7 +13,7 @@ import (
 
 // Between two uploads weeks can go by, and so can they between the moment at which a bucket is gone and the one at which a store needs it.
 // An idle store sends no request to find out. Who looks after one does want to know: each of them has the bucket visited, which reads its
-// head, and not more often than one of them needs it. A program that looks once a minute has time. Who looks every few seconds is a person, who
+// head and its snapshot, and not more often than one of them needs it. A program that looks once a minute has time. Who looks every few seconds is a person, who
 // has perhaps just mended something.
 
 const (
@@ -136,7 +136,7 @@ func (o *owner) toVisit() bool {
 	return o.mu.visit.wanted && (o.mu.claimed || o.taking == 0)
 }
 
-// visit looks whether the bucket is there and this store's.
+// visit looks whether the bucket is there and this store's, and has its snapshot.
 func (o *owner) visit() error {
 	o.mu.Lock()
 	claimed := o.mu.claimed
@@ -146,6 +146,13 @@ func (o *owner) visit() error {
 		err = o.Bucket.Head.Holds(o.ctx)
 	} else {
 		_, err = o.look()
+	}
+	if err == nil {
+		err = o.Bucket.Head.HasSnapshot(o.ctx)
+	}
+	if errors.Is(err, cold.ErrWantsSnapshot) {
+		o.Journal.Rouse() // it is shipped next, and the bucket is taken by a decision
+		return nil
 	}
 	if errors.Is(err, cold.ErrNoHead) { // it may be put right before anything is to be changed
 		err = fmt.Errorf("%w: %v", cold.ErrUnavailable, err) //nolint:errorlint // else this life would never change it

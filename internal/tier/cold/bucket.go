@@ -21,9 +21,6 @@ const (
 	maxTries = 4
 	// maxSnapshotBytes bounds what is read into memory on the word of a head.
 	maxSnapshotBytes = 1 << 30
-	// snapshotHolds is for how long it counts that the bucket has the newest snapshot: since it was put a rule of the
-	// bucket may have deleted it, or somebody, and nothing can be restored without it.
-	snapshotHolds = 24 * time.Hour
 	// EpochStep is how far a restored store's epoch and ids lie beyond what the bucket knows. The store that is
 	// restored may have lived on without the bucket: nothing it gave out since may be given again.
 	EpochStep = segment.GenerationEpochs
@@ -49,8 +46,8 @@ var (
 	errMoved = errors.New("an earlier head came late")
 )
 
-// Bucket is the head of a bucket and the snapshots it refers to. Claim, Take, TakeOver, Holds, ShipDecisions and
-// ShipSnapshot are for one goroutine at a time; the other methods for any.
+// Bucket is the head of a bucket and the snapshots it refers to. Claim, Take, TakeOver, Holds, HasSnapshot,
+// ShipDecisions and ShipSnapshot are for one goroutine at a time; the other methods for any.
 type Bucket struct {
 	objects object.Store
 	random  func() uint64
@@ -93,6 +90,7 @@ type State struct {
 
 	snapshots []SnapshotRef // that are there, but for the old ones
 	old       []SnapshotKey
+	lost      string // the key of the last one that could not be read
 }
 
 // NewBucket returns a bucket that has not been looked at. What random returns must not repeat from life to life.
@@ -138,13 +136,13 @@ func (b *Bucket) lookOnce(ctx context.Context) (Head, string, error) {
 	case errors.Is(err, object.ErrNotFound):
 		return Head{}, "", fmt.Errorf("%w: there is no object %q in it; check its name and prefix", ErrNoHead, headKey)
 	case errors.Is(err, object.ErrRange), errors.Is(err, object.ErrChecksum):
-		return Head{}, "", fmt.Errorf("%q: %w: %w", headKey, ErrDamaged, err)
+		return Head{}, "", fmt.Errorf("%q: %w: %w; %s", headKey, ErrDamaged, err, headWayOut)
 	case err != nil:
 		return Head{}, "", fmt.Errorf("read the head of the bucket: %w", err)
 	}
 	h, err := DecodeHead(raw)
 	if errors.Is(err, ErrMalformed) {
-		err = fmt.Errorf("%q: %w: %w; if the bucket keeps former versions of objects, put the newest that is whole in its place", headKey, ErrDamaged, err)
+		err = fmt.Errorf("%q: %w: %w; %s", headKey, ErrDamaged, err, headWayOut)
 	}
 	return h, info.Version, err
 }
@@ -335,7 +333,7 @@ func (b *Bucket) ShipDecisions(ctx context.Context, first uint64, decisions [][]
 }
 
 func (b *Bucket) shipInline(ctx context.Context, decisions [][]byte) error {
-	if err := b.hasSnapshot(ctx); err != nil {
+	if err := b.HasSnapshot(ctx); err != nil {
 		return err
 	}
 	next := b.successor()
@@ -350,24 +348,6 @@ func (b *Bucket) shipInline(ctx context.Context, decisions [][]byte) error {
 		return err
 	}
 	b.deleteOld(ctx)
-	return nil
-}
-
-// hasSnapshot looks whether the snapshot is there that the decisions follow, once in a while. ErrWantsSnapshot: it is not.
-func (b *Bucket) hasSnapshot(ctx context.Context) error {
-	ref := b.head.Snapshot
-	ago := max(time.Since(b.there), time.Now().Round(0).Sub(b.there)) // the first clock stands still while the machine sleeps
-	if ref.Zero() || ago < snapshotHolds {
-		return nil
-	}
-	info, err := b.objects.Head(ctx, ref.String())
-	switch {
-	case errors.Is(err, object.ErrNotFound), err == nil && (info.Archived || info.Size != ref.Size || info.HasChecksum && info.Checksum != ref.Checksum):
-		return fmt.Errorf("%w: %s cannot be read any more, or is not as it was", ErrWantsSnapshot, ref.SnapshotKey)
-	case err != nil:
-		return fmt.Errorf("look for %s: %w", ref.SnapshotKey, err)
-	}
-	b.there = time.Now()
 	return nil
 }
 
@@ -424,12 +404,16 @@ func (b *Bucket) finish(ctx context.Context) error {
 func (b *Bucket) renewed(ref SnapshotRef) Head {
 	next := b.head.clone()
 	next.Old = slices.DeleteFunc(next.Old, func(k SnapshotKey) bool { return b.gone[k] })
-	if !next.Former.Zero() {
-		next.old(next.Former.SnapshotKey)
+	stays, goes := next.Snapshot, next.Former
+	if b.State().Lost() {
+		stays, goes = goes, stays
+	}
+	if !goes.Zero() {
+		next.old(goes.SnapshotKey)
 	}
 	behind := min(ref.Seq-next.Snapshot.Seq, uint64(len(next.Decisions)))
 	next.Decisions = next.Decisions[behind:]
-	next.Former, next.Snapshot, next.Numbered, next.Reach = next.Snapshot, ref, ref.Number, b.reach
+	next.Former, next.Snapshot, next.Numbered, next.Reach = stays, ref, ref.Number, b.reach
 	return next
 }
 

@@ -154,7 +154,6 @@ func TestAnArchivedSnapshotIsReplaced(t *testing.T) {
 			t.Fatal(err)
 		}
 		mem.Archive(h.Snapshot.String())
-		<-time.After(2 * snapshotHolds)
 		if err := b.ShipDecisions(t.Context(), 7, lines(2)); !errors.Is(err, ErrWantsSnapshot) {
 			t.Errorf("decisions behind it: %v", err)
 		}

@@ -12,7 +12,7 @@ type Standing struct {
 	Store    [16]byte
 	Terms    []Term // the claims that the head may be under, the oldest first
 	Uploaded int    // packs that are uploaded
-	Evicted  int    // those of them that lie in their objects alone
+	Evicted  int    // those of them that lie in their objects alone, but for those that a bucket has which is adopted
 	Anew     bool   // an empty bucket may take the place of the one they were uploaded to
 	Parted   bool   // this is a backup that has had no bucket yet
 	Adopts   bool   // the bucket is taken from whoever has it, with Adopt
@@ -62,7 +62,7 @@ func (b *Bucket) mayBegin(missing error) error {
 		return fmt.Errorf("%w: %d packs of this store were uploaded, but the bucket is not there; check its name, and that it is mounted: %v",
 			ErrUnavailable, b.known.Uploaded, missing) //nolint:errorlint // else it would be taken for a bucket without a head
 	}
-	return fmt.Errorf("%d packs of this store were uploaded, but %w", b.known.Uploaded, missing)
+	return fmt.Errorf("%d packs of this store were uploaded, but %w. If that object alone was lost, `aof upload --adopt` or AdoptBucket writes it anew", b.known.Uploaded, missing)
 }
 
 // mayFollow says why this life may not take the head, which another one wrote.
