@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/locator"
+	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
 	"github.com/aof2/aof/internal/tier/warm"
@@ -303,6 +305,9 @@ func (ct *cutter) remake(k *packer, runs []catalog.Run, p *catalog.PackState, la
 	if err == nil { // what is left out must be gone for good before nothing has it any more
 		err = ct.cfg.Journal.WaitDecided(context.Background(), last)
 	}
+	if err == nil {
+		err = ct.mayReplace(p, k.missing)
+	}
 	if err != nil {
 		return ct.uncut(p.File, fmt.Errorf("cut %s again: %w", name, errors.Join(err, ct.unwrite(k.pack))))
 	}
@@ -318,6 +323,21 @@ func (ct *cutter) remake(k *packer, runs []catalog.Run, p *catalog.PackState, la
 	ct.event(Event{Action: Action{Kind: Cut, File: p.File, Pack: k.pack}, Mended: len(k.missing) == 0, Detail: fmt.Sprintf(
 		"pack %d has records that pack %d lacked", k.pack, was)})
 	return ct.replaced([]uint64{was})
+}
+
+// mayReplace says why a pack stays although a new one is ready that lacks these records: they may lie in a bad sector, which the disk may give another time.
+func (ct *cutter) mayReplace(p *catalog.PackState, lacks []catalog.Range) error {
+	file, err := ct.cfg.Warm.Pack(p.Pack)
+	if err != nil || !slices.ContainsFunc(lacks, func(r catalog.Range) bool { return !catalog.Within(p.Missing, r) }) {
+		return nil //nolint:nilerr // there is no file that could have more
+	}
+	if _, err := ct.cfg.Warm.Verify(context.Background(), p.Pack, func() {}); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if !file.HasBadSector() {
+		return nil
+	}
+	return fmt.Errorf("%w%s, and nothing else has its records: it stays as it is", packs.ErrDamaged, fsys.BadSector)
 }
 
 // segmentsOf returns the segments of a pack as files, read from the nearest copy.

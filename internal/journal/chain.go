@@ -28,7 +28,7 @@ func (j *Journal) CheckChain() (c Chain, err error) {
 	if err != nil {
 		return c, err
 	}
-	list, err := j.discover()
+	list, err := j.discover(func(id uint64) bool { f := j.Hot(id); return f != nil && f.State() >= read.StateSealed })
 	if list != nil {
 		defer func() {
 			for _, x := range list.files {

@@ -34,8 +34,8 @@ type listing struct {
 	notes  []string
 }
 
-// discover reads the header, the first frame and the footer of every hot file.
-func (j *Journal) discover() (*listing, error) {
+// discover reads the header, the first frame and the footer of every hot file. sealed says which are known to be complete.
+func (j *Journal) discover(sealed func(id uint64) bool) (*listing, error) {
 	l := &listing{files: map[uint64]*candidate{}, broken: map[uint64]string{}, sealed: map[uint64]*candidate{}}
 	entries, err := j.cfg.FS.List(Dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -53,7 +53,7 @@ func (j *Journal) discover() (*listing, error) {
 		case !ok || e.Dir:
 			l.notes = append(l.notes, fmt.Sprintf("%s/%s is not a file of this store and is left alone", Dir, e.Name))
 		default:
-			c, err := j.examine(id)
+			c, err := j.examine(id, sealed(id))
 			if errors.Is(err, segment.ErrVersion) || isReadFailure(err) {
 				return l, err // with what is open by now
 			}
@@ -106,9 +106,9 @@ func isReadFailure(err error) bool {
 }
 
 // examine reads what identifies a hot file. Behind an error it is closed again, and there is a candidate only if it has its footer and no header.
-func (j *Journal) examine(id uint64) (*candidate, error) {
+func (j *Journal) examine(id uint64, sealed bool) (*candidate, error) {
 	f := newFile(j.cfg.FS, id, 0, read.StatePrepared)
-	f.Pool = j.handles
+	f.Pool, f.Complete = j.handles, sealed
 	c, err := j.readIdentity(f)
 	if err != nil {
 		return c, errors.Join(err, f.CloseHandle())
@@ -128,7 +128,7 @@ func (j *Journal) readIdentity(f *File) (*candidate, error) {
 		return nil, fmt.Errorf("size of %s: %w", f.Name(), err)
 	}
 	b := make([]byte, segment.HeaderBytes)
-	if n, err := h.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
+	if n, err := f.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("read %s: %w", f.Name(), err)
 	} else if n < len(b) {
 		return nil, errBroken{fmt.Sprintf("it has %d bytes, %s", n, shortHeader)}
@@ -258,7 +258,7 @@ func (r *Recovery) settleDisk() (settle, err error) {
 		if err := r.closeAll(); err != nil {
 			return nil, err
 		}
-		if r.list, err = r.j.discover(); err != nil {
+		if r.list, err = r.j.discover(r.sink.Sealed); err != nil {
 			return nil, err
 		}
 	}

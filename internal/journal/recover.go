@@ -158,7 +158,7 @@ func (r *Recovery) read() error {
 			r.found.Notes = append(r.found.Notes, fmt.Sprintf("%s, bytes %d to %d: this slot does not verify, after a crash in the middle of writing it or by damage; the other one holds", currentName, at, at+slotBytes-1))
 		}
 	}
-	if r.list, err = j.discover(); err != nil {
+	if r.list, err = j.discover(r.sink.Sealed); err != nil {
 		return err
 	}
 	if cur == nil && (len(r.list.files) > 0 || r.start.Seq > 0) {

@@ -195,7 +195,7 @@ func (c *Cursor) damage(off, length int64, last uint64, problem string) error {
 		last = c.below
 		c.empty()
 	}
-	return c.damaged(c.file.name, c.file.where(off), length, last, problem)
+	return c.damaged(c.file.name, c.file.where(off), length, last, c.file.explain(problem))
 }
 
 // damaged makes the error for records next..last, of which no copy is whole, tells of them, and goes behind them.

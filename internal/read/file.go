@@ -32,6 +32,9 @@ type File struct {
 	Pool  *handle.Pool // which may close the file between two reads; nil: it stays open. It is set before the first read
 	Below bool         // it is missing, and all that is needed of it is below the hot files; never changes
 
+	// Complete says that the file is known to be sealed before its state does. It is set before the first read.
+	Complete bool
+
 	fs     fsys.FS
 	name   string
 	body   Body // of a segment, which is in no file of its own; else nil
@@ -42,6 +45,7 @@ type File struct {
 	live   live
 
 	told    atomic.Bool   // that it is damaged and its pack is read instead
+	unread  atomic.Bool   // it has a bad sector
 	leases  atomic.Int64  // readers at work, plus one until retired
 	retired chan struct{} // closed when the last lease of a retired file is back
 
@@ -130,7 +134,7 @@ func (f *File) ReadAt(p []byte, off int64) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	n, err := h.ReadAt(p, off)
+	n, err := f.read(h.File, p, off)
 	_ = h.Done() // what was read stays read
 	if f.shut.Load() {
 		return 0, ErrClosed
@@ -145,6 +149,26 @@ func (f *File) ReadAt(p []byte, off int64) (int, error) {
 		}
 	}
 	return n, err
+}
+
+// read takes a bad sector of a sealed file for wrong bytes.
+func (f *File) read(h fsys.File, p []byte, off int64) (int, error) {
+	if !f.Complete && f.State() != StateSealed {
+		return h.ReadAt(p, off)
+	}
+	n, lost, err := fsys.Salvage(h, p, off)
+	if lost {
+		f.unread.Store(true)
+	}
+	return n, err
+}
+
+// explain adds to what is wrong with the file that it has a bad sector, if it has.
+func (f *File) explain(problem string) string {
+	if f.unread.Load() {
+		return problem + fsys.BadSector
+	}
+	return problem
 }
 
 // dropCache lets the next read come from the disk.

@@ -5,7 +5,6 @@ import (
 	"io"
 	"iter"
 	"slices"
-	"syscall"
 
 	"github.com/aof2/aof/internal/segment"
 )
@@ -160,7 +159,7 @@ func (r *runReader) frames(b []byte, off int64, last uint64) error {
 }
 
 // isBad reports whether a read failed because of the bytes that it was to read: another one may go well.
-func isBad(err error) bool { return errors.Is(err, syscall.EIO) || errors.Is(err, segment.ErrDamaged) }
+func isBad(err error) bool { return errors.Is(err, segment.ErrDamaged) }
 
 // badStep is how many bytes are read at once where more of them cannot be read.
 const badStep = 4 << 10

@@ -54,6 +54,9 @@ func (v *Verifier) File(ctx context.Context, f *File, progress func(int64)) (the
 			return false, stale
 		}
 	}
+	for i := known; i < len(v.Damage); i++ {
+		v.Damage[i].Problem = f.explain(v.Damage[i].Problem)
+	}
 	return wasThere(err)
 }
 

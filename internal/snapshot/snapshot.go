@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"syscall"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys"
@@ -40,6 +41,7 @@ type File struct {
 	raw      []byte // until it is known which is the newest
 	serial   uint64
 	bytes    int64
+	unread   bool // it has a bad sector
 }
 
 // fileName orders snapshots: by the decision they hold last, then by the
@@ -93,7 +95,9 @@ func inOrder(all []File) {
 
 // Load reads the snapshots there are, the newest last, and says what is
 // wrong with those that do not verify. A snapshot of a newer version is an error.
+// So is a bad sector where no other snapshot is whole: that may pass, and the store must not go on as if there had been none.
 func Load(fsy fsys.FS) (good []File, problems []string, err error) {
+	var unread error
 	err = each(fsy, func(name string) {
 		problems = append(problems, name+" is not a file of this store and is left alone")
 	}, func(s File, whole bool) {
@@ -102,7 +106,13 @@ func Load(fsy fsys.FS) (good []File, problems []string, err error) {
 		} else {
 			problems = append(problems, s.Name+notUsed)
 		}
+		if s.unread {
+			unread = fmt.Errorf("read %s: %w", s.Name, syscall.EIO)
+		}
 	})
+	if err == nil && len(good) == 0 {
+		err = unread
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -141,7 +151,8 @@ func readFile(fsy fsys.FS, name string) (s File, err error) {
 		return s, fmt.Errorf("%s: %w: %w", name, catalog.ErrMalformed, err)
 	}
 	b := make([]byte, size)
-	n, err := f.ReadAt(b, 0)
+	var n int
+	n, s.unread, err = fsys.Salvage(f, b, 0)
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		return s, fmt.Errorf("read %s: %w", name, err)

@@ -9,9 +9,11 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/aof2/aof/internal/ended"
+	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/handle"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/seekable"
@@ -27,8 +29,9 @@ type Pack struct {
 	name          string
 	known         packs.Known
 	copy          *packs.Copy
-	problem       error     // why it cannot be read at all; set by Open only
-	back          time.Time // when it came back from elsewhere, zero if it did not in this life; under the mutex of the tier
+	problem       error       // why it cannot be read at all; set by Open only
+	back          time.Time   // when it came back from elsewhere, zero if it did not in this life; under the mutex of the tier
+	unread        atomic.Bool // see HasBadSector
 
 	mu struct {
 		sync.Mutex
@@ -62,6 +65,9 @@ func (p *Pack) ReadAt(b []byte, off int64) (n int, err error) {
 	}
 	return n, err
 }
+
+// HasBadSector reports whether the disk has failed to give a sector of the file in this life. It may give it another time.
+func (p *Pack) HasBadSector() bool { return p.unread.Load() }
 
 // Stored reads the file of the pack as it is. The caller has a lease.
 func (p *Pack) Stored() io.ReaderAt { return file{p} }
@@ -102,7 +108,11 @@ func (s stored) ReadStored(ctx context.Context, b []byte, off int64) error {
 		return err
 	}
 	defer func() { _ = h.Done() }() // it is only read from
-	n, err := h.ReadAt(b, off)
+	n, lost, err := fsys.Salvage(h.File, b, off)
+	if lost {
+		s.unread.Store(true)
+		s.tier.Doubt(s.ID)
+	}
 	if n == len(b) {
 		return nil
 	}

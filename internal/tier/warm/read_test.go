@@ -306,7 +306,7 @@ func TestVerifyHoldsTheFileAgainstItsChecksum(t *testing.T) {
 	}
 }
 
-// A read that fails is an error and no damage, and is not remembered.
+// A disk that fails is an error and no damage, and is not remembered.
 func TestAFailedReadIsNotDamage(t *testing.T) {
 	want := makePack(t, 1, 800)
 	for fail := 0; ; fail++ {
@@ -317,7 +317,7 @@ func TestAFailedReadIsNotDamage(t *testing.T) {
 		p := get(t, tier, 1)
 		n, failed := 0, ""
 		m.SetHook(func(op *memfs.Op) error {
-			if n++; n-1 == fail {
+			if n++; n-1 == fail || failed != "" && op.Kind == memfs.OpRead { // one read alone is tried again
 				failed = op.String()
 				return memfs.ErrIO
 			}

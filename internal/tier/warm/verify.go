@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/aof2/aof/internal/ended"
+	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/packs"
 )
 
@@ -41,6 +42,11 @@ func (t *Tier) Verify(ctx context.Context, id uint64, pace func()) (damage []*pa
 	}
 	if ctx.Err() != nil {
 		return nil, ended.Error(ctx)
+	}
+	for _, d := range damage {
+		if p.HasBadSector() {
+			d.Err = fmt.Errorf("%w%s", d.Err, fsys.BadSector)
+		}
 	}
 	t.setDoubt(id, len(damage) > 0 || err != nil)
 	return damage, err

@@ -1,0 +1,65 @@
+package fsys
+
+import (
+	"errors"
+	"io"
+	"syscall"
+)
+
+// sectorBytes is what a disk gives or fails to give as a whole.
+const sectorBytes = 4 << 10
+
+// BadSector is added to what is said of damage in a file of which Salvage has lost something.
+const BadSector = "; the disk cannot read a sector of the file (input/output error)"
+
+// Salvage is ReadAt for a complete file, all of whose bytes are under checksums. A bad sector reads as zeros, and lost is true: so it is damage as
+// other wrong bytes are. In any other file, zeros would look like its end.
+//
+// A sector is bad if it cannot be read both before and after the disk has given another one. Otherwise it is the disk that fails, or the way to it.
+// That may pass, and is an error.
+func Salvage(f File, p []byte, off int64) (n int, lost bool, err error) {
+	if n, err = f.ReadAt(p, off); !errors.Is(err, syscall.EIO) {
+		return n, false, err
+	}
+	size, err := f.Size()
+	if err != nil {
+		return 0, false, err
+	}
+	rest := p[:max(0, min(int64(len(p)), size-off))]
+	for n = 0; n < len(rest); {
+		at := off + int64(n)
+		piece := rest[n:min(len(rest), n+int(sectorBytes-at%sectorBytes))]
+		got, err := f.ReadAt(piece, at)
+		if errors.Is(err, syscall.EIO) && givesOther(f, at, size) {
+			if got, err = f.ReadAt(piece, at); errors.Is(err, syscall.EIO) {
+				clear(piece)
+				got, lost, err = len(piece), true, nil
+			}
+		}
+		if n += got; err != nil {
+			return n, lost, err
+		}
+	}
+	if n < len(p) {
+		return n, lost, io.EOF
+	}
+	return n, lost, nil
+}
+
+// givesOther reports whether the disk gives another sector of a file than the one at off, or the file has no other.
+func givesOther(f File, off, size int64) bool {
+	if size <= sectorBytes {
+		return true
+	}
+	if f.DropCache() != nil { // memory says nothing about the disk
+		return false
+	}
+	for _, at := range []int64{0, size / 2, size - 1} {
+		if at/sectorBytes != off/sectorBytes {
+			if n, _ := f.ReadAt(make([]byte, 1), at); n == 1 {
+				return true
+			}
+		}
+	}
+	return false
+}
