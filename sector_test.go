@@ -123,3 +123,25 @@ func TestAPackWithABadSectorIsNotGivenUp(t *testing.T) {
 		d.expectAll(t, d.open(t, nil))
 	})
 }
+
+// What a verification reads comes from the disk: memory may still have the bytes that the disk has lost.
+func TestVerifyReadsPastThePageCache(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newFailingDisk(t)
+		s := d.open(t, nil)
+		all, _ := d.List("snapshot")
+		files := []string{d.only, d.hot, "snapshot/" + all[1].Name}
+		var dropped [3]atomic.Bool
+		d.SetHook(func(op *memfs.Op) error {
+			if i := slices.Index(files, op.Name); i >= 0 && op.Kind == memfs.OpDropCache {
+				dropped[i].Store(true)
+			} else if i >= 0 && op.Kind == memfs.OpRead && !dropped[i].Load() {
+				t.Errorf("%s is read from memory", op.Name)
+			}
+			return nil
+		})
+		_, err := s.Verify(ctx, aof.VerifyOptions{})
+		expect(t, "verify", err, nil)
+		d.SetHook(nil)
+	})
+}

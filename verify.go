@@ -19,7 +19,7 @@ import (
 // Verify reads every byte of the journal and of the packs on the disk, and checks all checksums and
 // digests: headers, frames, records, run indexes and footers. The report lists what does not
 // verify. An error means that the verification itself could not go on. Verify uses all processors, and
-// gives way to appends.
+// gives way to appends. Complete files are dropped from the page cache first, so that the disk is read.
 func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 	if err := s.use(ctx); err != nil {
 		return nil, err

@@ -99,6 +99,9 @@ func (v *Verifier) file(ctx context.Context, f *File, held []heldRun, progress f
 	if !f.Acquire() {
 		return ErrStale
 	}
+	if f.State() == StateSealed {
+		_ = f.dropCache() // the disk is to be verified; what is wrong with the file, reading tells
+	}
 	runs, err := v.footer(f)
 	f.Release()
 	v.gaps.Begin()

@@ -299,7 +299,7 @@ func (l *life) release() *Violation {
 	l.note(t.key)
 	var err error
 	if t.op != nil {
-		if v := l.unlocked(t.key); v != nil && t.op.Kind.Changes() {
+		if v := l.unlocked(t.key); v != nil && t.op.Kind.Changes() && t.op.Kind != memfs.OpDropCache {
 			t.answer <- memfs.ErrDead
 			return v
 		}

@@ -28,7 +28,7 @@ func (r *Run) viewPoint(disk *memfs.Mem) *Violation {
 	image, changed := disk.Clone(), ""
 	defer image.Stop()
 	image.SetHook(func(op *memfs.Op) error {
-		if op.Kind.Changes() {
+		if op.Kind.Changes() && op.Kind != memfs.OpDropCache {
 			changed = op.String()
 		}
 		return nil

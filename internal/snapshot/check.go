@@ -265,7 +265,7 @@ func otherThan(d catalog.Sealed, footer segment.Footer, runs []segment.Run) stri
 
 // rawSnapshots reads the snapshots, oldest first, with their bytes, and names those that do not verify.
 func rawSnapshots(fsy fsys.FS) (good []File, bad []string, err error) {
-	err = each(fsy, func(string) {}, func(s File, whole bool) {
+	err = each(fsy, false, func(string) {}, func(s File, whole bool) {
 		if whole {
 			good = append(good, s)
 		} else {

@@ -52,8 +52,8 @@ func fileName(seq, serial uint64) string {
 
 // each reads the snapshots there are, in the order of their names, and tells found of each and whether it verifies. It tells other of names
 // that are neither those of snapshots nor of spare files. One that goes meanwhile, because a newer one takes its place, is passed over. A
-// snapshot of a newer version is an error.
-func each(fsy fsys.FS, other func(name string), found func(s File, whole bool)) error {
+// snapshot of a newer version is an error. With fresh, they are read past the page cache.
+func each(fsy fsys.FS, fresh bool, other func(name string), found func(s File, whole bool)) error {
 	entries, err := fsy.List(Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -71,7 +71,7 @@ func each(fsy fsys.FS, other func(name string), found func(s File, whole bool)) 
 			other(name)
 			continue
 		}
-		s, err := readFile(fsy, name)
+		s, err := readFile(fsy, name, fresh)
 		s.serial = serial
 		switch {
 		case errors.Is(err, catalog.ErrVersion):
@@ -98,7 +98,7 @@ func inOrder(all []File) {
 // So is a bad sector where no other snapshot is whole: that may pass, and the store must not go on as if there had been none.
 func Load(fsy fsys.FS) (good []File, problems []string, err error) {
 	var unread error
-	err = each(fsy, func(name string) {
+	err = each(fsy, false, func(name string) {
 		problems = append(problems, name+" is not a file of this store and is left alone")
 	}, func(s File, whole bool) {
 		if whole {
@@ -135,7 +135,7 @@ const notUsed = " does not verify and is not used"
 
 // readFile reads one snapshot. While a store runs, the room of an old one goes to a new one, even as it is read: what
 // does not verify then is fs.ErrNotExist, and not damage.
-func readFile(fsy fsys.FS, name string) (s File, err error) {
+func readFile(fsy fsys.FS, name string, fresh bool) (s File, err error) {
 	s.Name = name
 	f, err := fsy.Open(name)
 	if err != nil {
@@ -149,6 +149,9 @@ func readFile(fsy fsys.FS, name string) (s File, err error) {
 	s.bytes = size
 	if err := tooLarge(size); err != nil {
 		return s, fmt.Errorf("%s: %w: %w", name, catalog.ErrMalformed, err)
+	}
+	if fresh {
+		_ = f.DropCache() // what is wrong with the file, reading tells
 	}
 	b := make([]byte, size)
 	var n int

@@ -13,7 +13,7 @@ type Bad struct {
 // verify. One that goes meanwhile, because a newer one takes its place, is passed
 // over.
 func Verify(fsy fsys.FS) (bad []Bad, err error) {
-	err = each(fsy, func(string) {}, func(s File, whole bool) {
+	err = each(fsy, true, func(string) {}, func(s File, whole bool) {
 		if !whole {
 			bad = append(bad, Bad{s.Name, s.bytes})
 		}

@@ -30,6 +30,9 @@ func (t *Tier) Verify(ctx context.Context, id uint64, pace func()) (damage []*pa
 		return nil, fmt.Errorf("%s: %w", p.name, ErrUnknown)
 	}
 	defer p.Release()
+	if h, err := p.use(); err == nil { // else reading tells
+		_ = errors.Join(h.DropCache(), h.Done()) // the disk is to be verified, and not memory
+	}
 	within, quit := context.WithCancelCause(ctx)
 	defer quit(nil)
 	damage, err = p.copy.Verify(within, func() {

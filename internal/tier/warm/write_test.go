@@ -349,7 +349,7 @@ func TestAViewChangesNothing(t *testing.T) {
 	}
 	before := names(t, m)
 	m.SetHook(func(op *memfs.Op) error {
-		if op.Kind.Changes() {
+		if op.Kind.Changes() && op.Kind != memfs.OpDropCache {
 			t.Errorf("a view does %s", op)
 		}
 		return nil
