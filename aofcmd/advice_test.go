@@ -27,7 +27,7 @@ func TestTheAdviceAfterDamageFitsTheDamage(t *testing.T) {
 		}, []string{"1 range is damaged\n", "all other records can be read: `aof cat orders --from 2` begins behind the first damage. `aof mend BACKUP` takes the rest from a backup"}, "hidden"},
 		{
 			"an index", func(c *cli, sealed, _ hotFile) { c.flip(sealed.path, sealed.end+60) },
-			[]string{"1 range is damaged\n", "no record is harmed, all can be read", "from a backup"},
+			[]string{"1 range is damaged\n", "no record is harmed, all can be read, and the store can stay in use", "`aof mend BACKUP`"},
 			"hidden",
 		},
 		{
@@ -116,6 +116,31 @@ func TestDamageHidesRecordsOnlyWhereItIsNotKnownWhoseItWas(t *testing.T) {
 	} {
 		if got := hides(row.r); got != row.want {
 			t.Errorf("%+v: %v", row.r, got)
+		}
+	}
+}
+
+// Nobody is sent to a backup for what the store can mend itself, nor to a copy that is damaged too.
+func TestTheAdviceNamesTheCopyThatIsWhole(t *testing.T) {
+	packs := []aof.PackInfo{{Path: "warm/1", Key: "packs/1", Local: true, Runs: []aof.RunInfo{{Stream: "s"}}}}
+	for _, row := range []struct {
+		files     []string
+		want, not string
+	}{
+		{[]string{"warm/1"}, "`aof hydrate s`", "backup"},
+		{[]string{"packs/1"}, "`aof upload`", "backup"},
+		{[]string{"warm/1", "packs/1"}, "`aof mend BACKUP --tier all`", "hydrate"},
+		{[]string{"snapshot/1"}, "remove it", "backup"},
+		{[]string{"snapshots/1"}, "`aof upload`", "backup"},
+		{[]string{"owner"}, "`aof upload --adopt`", "backup"},
+	} {
+		var r verifyReport
+		for _, file := range row.files {
+			r.Damage = append(r.Damage, damageReport{File: file})
+		}
+		r.advise(packs)
+		if do := classify(r.verdict()).do; !strings.Contains(do, row.want) || strings.Contains(do, row.not) {
+			t.Errorf("%q: %s", row.files, do)
 		}
 	}
 }

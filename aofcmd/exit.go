@@ -350,7 +350,7 @@ var causes = []struct {
 	{syscall.ENOLCK, exitIO, "put the store on a local disk, or mount that file system with locks" + runAgain},
 	{syscall.EMFILE, exitIO, "let the program have more files open, which `ulimit -n` shows and sets" + runAgain},
 	{syscall.EFBIG, exitIO, "let the program write larger files, which `ulimit -f` shows and sets, or lower hot_file_size" + runAgain},
-	{syscall.EIO, exitIO, "look at the disk and at the system's log. `aof verify` shows what is still whole"},
+	{syscall.EIO, exitIO, "look at the disk and at the system's log, and see that the disk is connected and mounted"},
 	{aof.ErrReadOnly, exitUnavailable, "save what is intact with `aof backup DIR`, on another disk, and find out why with `aof verify`. Reading still works"},
 	{aof.ErrTrimmed, exitNotFound, "`aof info STREAM` shows which records there are"},
 	{aof.ErrNotFound, exitNotFound, "look at the streams there are with `aof ls`. --dir or AOF_DIR names the store"},

@@ -91,9 +91,9 @@ type verifyReport struct {
 	Hidden   bool           `json:"hidden,omitempty"`    // there may be records nobody knows of
 	Torn     int64          `json:"torn_bytes"`          // written and never acknowledged: no damage
 
-	away  bool   // the bucket has none of the objects that it should have
-	again string // a stream with damaged packs that the bucket has too, "" when there is none
-	rest  bool   // something else is damaged
+	ways []string       // what to do about damage that needs no backup, each once
+	away bool           // the bucket has none of the objects that it should have
+	rest []damageReport // all other damage
 }
 
 type damageReport struct {
@@ -129,7 +129,7 @@ func (a *app) verify(ctx context.Context, v *aof.View, bucket bool, streams []st
 	report := reportVerify(found, v.Recovery(), streams)
 	report.viewReport = a.reportView(v)
 	report.away = bucket && noObjects(v.Packs(), found.Damage)
-	report.again, report.rest = hydratable(v.Packs(), found.Damage)
+	report.advise(v.Packs())
 	if _, running := v.Running(); running && report.OK && len(streams) == 0 { // the program may remember damage that is over
 		a.tell(ctx, map[string]any{"intact_since": began.UTC(), "bucket": bucket || report.NotRead == 0})
 	}
@@ -152,26 +152,52 @@ func noObjects(packs []aof.PackInfo, damage []aof.Damage) bool {
 	return n > 0
 }
 
-// hydratable names a stream with damaged packs that the bucket has too, and says whether anything else is damaged.
-func hydratable(packs []aof.PackInfo, damage []aof.Damage) (stream string, rest bool) {
-	for _, d := range damage {
-		i := slices.IndexFunc(packs, func(p aof.PackInfo) bool { return p.Path == d.File && p.Local && p.Key != "" })
-		if i < 0 {
-			rest = true
-			continue
-		}
-		for _, r := range packs[i].Runs {
-			stream = cmp.Or(stream, d.Stream, r.Stream)
+// advise finds what to do about each damage.
+func (r *verifyReport) advise(packs []aof.PackInfo) {
+	for _, d := range r.Damage {
+		if way := r.wayFor(d, packs); way == "" {
+			r.rest = append(r.rest, d)
+		} else if !slices.Contains(r.ways, way) {
+			r.ways = append(r.ways, way)
 		}
 	}
-	return stream, rest
 }
+
+// wayFor is how damage is mended from what the store has itself, "" if it cannot be.
+func (r *verifyReport) wayFor(d damageReport, packs []aof.PackInfo) string {
+	if strings.HasPrefix(d.File, "snapshot/") {
+		return "the store does not use a damaged file in snapshot/: remove it"
+	}
+	isDamaged := func(file string) bool {
+		return slices.ContainsFunc(r.Damage, func(d damageReport) bool { return d.File == file })
+	}
+	i := slices.IndexFunc(packs, func(p aof.PackInfo) bool { return p.Local && p.Key != "" && (p.Path == d.File || p.Key == d.File) })
+	switch {
+	case i < 0:
+		return wayOut(d.File)
+	case isDamaged(packs[i].Path) && isDamaged(packs[i].Key):
+		return ""
+	case d.File == packs[i].Key:
+		return "the disk has the pack of " + d.File + " whole: remove that object if it is there, and `aof upload` puts it again"
+	}
+	stream := ""
+	for _, run := range packs[i].Runs {
+		stream = cmp.Or(stream, run.Stream)
+	}
+	if stream == "" {
+		return ""
+	}
+	return "the bucket has damaged packs too: `aof hydrate " + quoteName(stream) + "` fetches them again"
+}
+
+// mostWays is how many ways to mend damage are named at a time.
+const mostWays = 4
 
 // verdict is the failure that damage is, with what can be done about this damage.
 func (r *verifyReport) verdict() error {
 	f := &failure{code: exitDamage, what: isDamaged(len(r.Damage))}
 	behind := ""
-	for _, d := range r.Damage {
+	for _, d := range r.rest {
 		if d.First > 0 && d.Stream != "" {
 			behind = fmt.Sprintf("`aof cat %s --from %d` begins behind the first damage", quoteName(d.Stream), d.Last+1)
 			break
@@ -188,26 +214,25 @@ func (r *verifyReport) verdict() error {
 		f.do = "restore the store from a backup. What `aof ls` still shows can be read, and " + readAlone
 	case r.OK:
 		return nil
-	case r.again != "":
-		f.do = "the bucket has damaged packs too: `aof hydrate " + quoteName(r.again) + "` fetches them again"
-		if r.rest {
-			f.do += ". " + r.elsewhere()
-		}
-	case behind != "":
-		f.do = "all other records can be read: " + behind + ". " + r.elsewhere()
 	default:
-		f.do = "no record is harmed, all can be read: copy them to a new store with cat and append --length-prefixed, or restore the store from a backup"
+		ways := r.ways[:min(len(r.ways), mostWays):min(len(r.ways), mostWays)]
+		if behind != "" {
+			ways = append(ways, "all other records can be read: "+behind+". "+r.elsewhere()+" takes the rest from a backup")
+		} else if len(r.rest) > 0 {
+			ways = append(ways, "no record is harmed, all can be read, and the store can stay in use. "+r.elsewhere()+" takes whole files from a backup")
+		}
+		f.do = strings.Join(ways, ". ")
 	}
 	return f
 }
 
-// elsewhere says how to get what cannot be read from a backup.
+// elsewhere is the command that mends from a backup.
 func (r *verifyReport) elsewhere() string {
 	mend := "`aof mend BACKUP`"
 	if slices.ContainsFunc(r.Damage, func(d damageReport) bool { return strings.HasPrefix(d.File, "packs/") }) {
 		mend = "`aof mend BACKUP --tier all`"
 	}
-	return mend + " takes the rest from a backup"
+	return mend
 }
 
 func reportVerify(found *aof.Report, recovery aof.Recovery, streams []string) verifyReport {
