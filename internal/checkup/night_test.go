@@ -59,7 +59,8 @@ var situations = []struct {
 	what, do string
 }{
 	{
-		"a damaged record was met", checkup.State{Harm: []aof.KnownDamage{{Damage: aof.Damage{File: "warm/1", Problem: "torn", Stream: "web1", First: 7, Last: 7}, Met: noon}}},
+		"a damaged record was met",
+		checkup.State{Harm: []aof.KnownDamage{{Damage: aof.Damage{File: "warm/1", Problem: "torn", Stream: "web1", First: 7, Last: 7}, Met: noon}}},
 		`The disk gave wrong bytes: record 7 of "web1" cannot be read.`, "All other records can be read",
 	},
 	{
@@ -99,7 +100,8 @@ var situations = []struct {
 		"The bucket is not there: nothing is uploaded.", "Perhaps it is not mounted",
 	},
 	{
-		"the bucket was last seen hours ago", checkup.State{Awaited: true, Stats: &aof.Stats{Bucket: true, BucketSeen: noon.Add(-5 * time.Hour)}},
+		"the bucket was last seen hours ago",
+		checkup.State{Awaited: true, Stats: &aof.Stats{Bucket: true, BucketSeen: noon.Add(-5 * time.Hour)}},
 		"The bucket has not answered yet: it is not known whether it is there.", "Look again in a minute",
 	},
 	{
@@ -107,41 +109,50 @@ var situations = []struct {
 		`"docker" brings 300 times as much as usual, 30.0 MiB a minute: appends fail for want of room in 16m, if it goes on as in the last two minutes.`, `Look at the program that writes "docker"`,
 	},
 	{
-		"the same on a large disk", checkup.State{Disk: 1 << 40, Free: 1 << 39, Surge: flood(0).Surge},
+		"the same on a large disk",
+		checkup.State{Disk: 1 << 40, Free: 1 << 39, Surge: flood(0).Surge},
 		`"docker" brings 300 times as much as usual, 30.0 MiB a minute.`, `Look at the program that writes "docker"`,
 	},
 	{"the disk is 92 % full", beside(92, 0), "The disk is 92 % full: other files take 571.2 MiB of it, and this store 47.0 MiB.", "Remove or move other files"},
 	{"the same with a forecast", beside(92, 40*mib), "The disk is 92 % full: other files take 571.2 MiB of it, and this store 47.0 MiB.", "Remove or move other files"},
 	{
-		"the disk is too full for another file", checkup.State{Disk: disk, Free: 13 * mib, Stats: beside(98, 0).Stats, Next: &aof.FullError{Err: syscall.ENOSPC}, Frees: []checkup.Freed{{"web1", 20 * mib}}},
+		"the disk is too full for another file",
+		checkup.State{Disk: disk, Free: 13 * mib, Stats: beside(98, 0).Stats, Next: &aof.FullError{Err: syscall.ENOSPC}, Frees: []checkup.Freed{{"web1", 20 * mib}}},
 		"Appends go on only until the open journal file is full: there is no room for the next one. This store takes 47.0 MiB of the disk, and other files 612.0 MiB.", "Remove or move other files",
 	},
 	{
-		"the disk is full", checkup.State{Disk: disk, Stats: beside(100, 0).Stats, Writable: &aof.FullError{Err: syscall.ENOSPC}, Frees: []checkup.Freed{{"web1", 20 * mib}}},
+		"the disk is full",
+		checkup.State{Disk: disk, Stats: beside(100, 0).Stats, Writable: &aof.FullError{Err: syscall.ENOSPC}, Frees: []checkup.Freed{{"web1", 20 * mib}}},
 		"Appends fail: the disk is full. This store takes 47.0 MiB of the disk, and other files 625.0 MiB.", "Remove or move other files",
 	},
 	{
-		"a service went silent", checkup.State{Silent: []checkup.Silence{{"web1", 12 * time.Minute}}},
+		"a service went silent",
+		checkup.State{Silent: []checkup.Silence{{"web1", 12 * time.Minute}}},
 		`"web1" is silent: it had records in each minute, and none for 12m.`, "Look whether the program that writes them runs",
 	},
 	{
-		"a backup is served", checkup.State{Stats: &aof.Stats{Backup: true}, Ended: noon.Add(-57 * time.Hour)},
+		"a backup is served",
+		checkup.State{Stats: &aof.Stats{Backup: true}, Ended: noon.Add(-57 * time.Hour)},
 		"This is a backup with records up to 2025-12-31 03:00 UTC, and not the store.", "If it was started by mistake, stop it",
 	},
 	{
-		"the same with the bucket of the store", checkup.State{Stats: &aof.Stats{Backup: true, Bucket: true, UploadErr: aof.ErrFenced}, Backup: true, Ended: noon.Add(-57 * time.Hour)},
+		"the same with the bucket of the store",
+		checkup.State{Stats: &aof.Stats{Backup: true, Bucket: true, UploadErr: aof.ErrFenced}, Backup: true, Ended: noon.Add(-57 * time.Hour)},
 		"This is a backup with records up to 2025-12-31 03:00 UTC, and not the store: nothing is uploaded.", "If it was started by mistake, stop it",
 	},
 	{
-		"the clock goes back by an hour", checkup.State{Clock: checkup.ClockSet{By: -time.Hour, Ago: 5 * time.Minute}},
+		"the clock goes back by an hour",
+		checkup.State{Clock: checkup.ClockSet{By: -time.Hour, Ago: 5 * time.Minute}},
 		"The clock of this machine was set back by 1h0m, 5m ago.", "`date` shows",
 	},
 	{
-		"the clock goes forward by 40 days, and all is old", checkup.State{Clock: checkup.ClockSet{By: 40 * 24 * time.Hour}, Stats: &aof.Stats{Bucket: true, OnlyHere: aof.OnlyHere{Records: 3, Oldest: 960 * time.Hour}}},
+		"the clock goes forward by 40 days, and all is old",
+		checkup.State{Clock: checkup.ClockSet{By: 40 * 24 * time.Hour}, Stats: &aof.Stats{Bucket: true, OnlyHere: aof.OnlyHere{Records: 3, Oldest: 960 * time.Hour}}},
 		"The clock of this machine was set forward by 40 days, less than a minute ago.", "`date` shows",
 	},
 	{
-		"the certificate has expired", checkup.State{Certificate: &x509.Certificate{NotAfter: noon.Add(-time.Hour)}},
+		"the certificate has expired",
+		checkup.State{Certificate: &x509.Certificate{NotAfter: noon.Add(-time.Hour)}},
 		"The certificate has expired, and clients refuse it.", "Put a new one in the place of its files",
 	},
 }

@@ -1,9 +1,8 @@
 package journal
 
 import (
-	"sync/atomic"
-
 	"fmt"
+	"sync/atomic"
 
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/read"
