@@ -91,7 +91,7 @@ func (b *Bucket) fence(why string) error {
 	if b.known.Parted {
 		do = "give this one a bucket of its own; if the original is gone, `aof upload --adopt` or AdoptBucket makes this one its successor"
 	}
-	b.fenced = fmt.Errorf("%w: %s; local records stay readable, and nothing more is uploaded; %s", ErrFenced, why, do)
+	b.fenced = fmt.Errorf("%w: %s; local records stay readable, and nothing more is uploaded; %s, and then the bucket loses the records that this directory does not have", ErrFenced, why, do)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.state.Fenced = b.fenced
