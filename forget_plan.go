@@ -30,6 +30,8 @@ type ForgetPlan struct {
 	// Needs is how much room on the disk is enough, because packs are written before what they take the place of goes, and the journal goes on
 	// in another file. Free is how much there is. Both are 0 if nothing is written again. Often less will do; a WarmBudget has to have it too.
 	Needs, Free int64
+	// GivesUp are missing records that are not to be forgotten, and whose damaged file is among Files. They count as given up when it goes.
+	GivesUp []MissingRecords
 }
 
 // PlanForget says what Store.Forget would do, with the same errors. It changes nothing, and does not ask the bucket. What Forget
@@ -75,10 +77,24 @@ func (v *View) PlanForget(name string, o ForgetOptions) (ForgetPlan, error) {
 		return ForgetPlan{}, err
 	}
 	p.Files = append(hot, p.Files...)
+	v.loaded.ledger.Read(func(c *catalog.Catalog) { p.givesUp(c, before) })
 	if len(p.Files)+len(p.Objects) == 0 && live.Ordinal == 0 && o.ID == 0 {
 		return ForgetPlan{}, noneLeft(name)
 	}
 	return p, nil
+}
+
+// givesUp adds the records that are looked for in hot files of the plan, as far as they stay.
+func (p *ForgetPlan) givesUp(c *catalog.Catalog, before map[uint32]uint64) {
+	for f := range c.Files() {
+		open, _ := c.MissingIn(f.Pack)
+		for _, m := range missingAt(c, open, journal.FileName(f.File)) {
+			if slices.Contains(p.Files, m.File) && uint64(m.Last) >= before[m.ID] {
+				m.First = max(m.First, Seq(before[m.ID]))
+				p.GivesUp = append(p.GivesUp, m)
+			}
+		}
+	}
 }
 
 // foresee finds out how much room it takes. Before hot files are added, the files of the plan are packs.

@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
+	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
 	"github.com/aof2/aof/internal/snapshot"
 	"github.com/aof2/aof/internal/tier/cold"
@@ -218,23 +219,35 @@ func (s *Store) spared(d *KnownDamage, places []PlaceInfo) bool {
 		met := slices.DeleteFunc(slices.Clone(places), func(p PlaceInfo) bool { return p.Last < d.First || p.First > d.Last })
 		return len(met) > 0 && !slices.ContainsFunc(met, func(p PlaceInfo) bool { return p.Tier == "" })
 	}
-	id, spared := idIn(d.File), false
+	id, spared, file := idIn(d.File), false, uint64(0)
 	s.ledger.Read(func(c *catalog.Catalog) {
 		if path.Dir(d.File) == journal.Dir {
 			f, _ := c.File(id)
 			id = f.Pack
 		}
 		p, known := c.PackFile(id)
-		hot, _ := c.File(p.File)
-		spared = known && (path.Dir(d.File) != journal.Dir && hot.Pack == id ||
-			d.File != warm.Name(id) && !p.Evicted && s.tier.Sound(id) ||
+		if hot, _ := c.File(p.File); known && path.Dir(d.File) != journal.Dir && hot.Pack == id {
+			file = p.File
+		}
+		spared = known && (d.File != warm.Name(id) && !p.Evicted && s.tier.Sound(id) ||
 			!d.isInBucket() && p.Uploaded && s.cold != nil && s.cold.Sound(id))
 	})
-	return spared
+	f := s.journal.Hot(file)
+	return spared || file != 0 && f != nil && f.State() != read.StateMissing &&
+		!slices.ContainsFunc(s.events.harmed.all(), func(k harm) bool { return k.File == f.Name() })
 }
 
 // acted passes on what the coordinator did. If a hot file could not be read for it, that is gone over to know which records are damaged.
 func (s *Store) acted(e coordinator.Event) {
+	if len(e.GivenUp) > 0 {
+		var lost []MissingRecords
+		s.ledger.Read(func(c *catalog.Catalog) { lost = missingAt(c, e.GivenUp, journal.FileName(e.Action.File)) })
+		s.events.emit(Event{
+			Kind: EventDamage, File: e.Action.File, Err: missingError(lost),
+			Detail: "missing records are given up, because their damaged file also holds deleted records and has to go; a backup can still mend them",
+		})
+		return
+	}
 	if f := s.journal.Hot(e.Action.File); f != nil && errors.Is(e.Err, segment.ErrDamaged) {
 		_ = s.journal.TellDamage(f) // what cannot be read at all is in e
 	}

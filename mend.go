@@ -24,16 +24,20 @@ import (
 // MendReport says what became of damaged files.
 type MendReport struct {
 	Mended  []string // files that were replaced, relative to the store's directory
-	Damaged []string // files of which the backup has no intact copy, and that something is still missing from
+	Damaged []string // files of which the backup has no intact copy, and that something is still missing from; and objects that are still damaged
 	Found   uint64   // records that were missing and are back
+	// Uploaded are the keys of objects that were damaged, and whose records the bucket has again.
+	Uploaded []string
+	// UploadErr is why the bucket may lack what was mended, until an upload succeeds.
+	UploadErr error
 }
 
 // Mend verifies the store, and replaces each damaged file by the copy in a backup, which [Inspect] has opened. Files that are complete never change, so
 // any backup made since has the same bytes; a copy with other bytes is not taken. Of what is still missing, the records are taken that the backup has
-// elsewhere. They get into packs, and into the bucket with the next upload.
+// elsewhere, also those that were given up. Mend waits until they are in packs and in the bucket, and damaged objects are put again.
 //
-// The options are those of the verification: with Cold, it finds damaged objects too. An object that is gone from the bucket, or damaged, counts as lost if
-// its pack lies nowhere else. If the bucket keeps versions, put such objects back
+// The options are those of the verification: with Cold, it finds damaged objects too. A pack or an object that is gone, or damaged, counts as lost if
+// it has no other copy. If it was moved, or the bucket keeps versions, put it back
 // before. Without a backup, Mend only finds out what is missing. ErrInvalid: the backup is that of another store. What is still missing afterwards, Missing lists.
 func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendReport, error) {
 	if err := s.use(ctx); err != nil {
@@ -51,8 +55,37 @@ func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendR
 	if err != nil {
 		return nil, err
 	}
-	report, looked := &MendReport{}, map[string]bool{}
-	for _, d := range found.Damage {
+	report := &MendReport{}
+	if err := s.mendFiles(ctx, found.Damage, backup, report); err != nil {
+		return report, err
+	}
+	if err := s.tryObjects(found.Damage, report.Damaged); err != nil {
+		return report, err
+	}
+	objects, err := s.refill(ctx, backup, report)
+	if m := s.coordinator.Mover(); err == nil && m != nil && backup != nil && (len(found.Damage) > 0 || report.Found > 0 || !s.cold.Whole()) {
+		report.UploadErr = s.uploadMended(ctx, objects)
+	}
+	known := s.Damaged()
+	report.Damaged = slices.DeleteFunc(report.Damaged, func(file string) bool {
+		left := slices.ContainsFunc(known, func(d KnownDamage) bool { return d.File == file && (!d.Spared || d.isInBucket()) })
+		if !left && backup != nil && report.UploadErr == nil && path.Dir(file) == "packs" {
+			report.Uploaded = append(report.Uploaded, file)
+		}
+		return !left
+	})
+	return report, err
+}
+
+// mendFiles replaces the damaged files of which the backup has an intact copy.
+func (s *Store) mendFiles(ctx context.Context, found []Damage, backup *View, report *MendReport) error {
+	for _, m := range s.Missing() {
+		if m.GivenUp && m.File != "" && backup != nil {
+			s.coordinator.Harmed(idIn(m.File)) // its damage would count again when the records are back
+		}
+	}
+	looked := map[string]bool{}
+	for _, d := range found {
 		if looked[d.File] || idIn(d.File) == 0 {
 			continue
 		}
@@ -75,26 +108,56 @@ func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendR
 			errors.Is(err, warm.ErrUnknown), errors.Is(err, fs.ErrExist): // the store is making it again itself, or has just done it
 			report.Damaged = append(report.Damaged, d.File)
 		default:
-			return report, translate(err)
+			return translate(err)
 		}
 	}
+	return nil
+}
+
+// tryObjects reads the records that are damaged in packs on the disk. That shows whether the objects of these packs are damaged too.
+func (s *Store) tryObjects(found []Damage, files []string) error {
+	for _, d := range found {
+		var st catalog.StreamState
+		s.ledger.Read(func(c *catalog.Catalog) { st, _ = c.ByName(d.Stream) })
+		l := s.journal.Lane(st.Ordinal)
+		if s.cold == nil || l == nil || d.First == 0 || d.File != warm.Name(idIn(d.File)) || !slices.Contains(files, d.File) {
+			continue
+		}
+		err := translate(eachRecord(s.journal, l, max(uint64(d.First), l.First()), uint64(d.Last), func(segment.Record, uint64) error { return nil }))
+		if err != nil && !errors.Is(err, ErrUnavailable) {
+			return err
+		}
+	}
+	return nil
+}
+
+// refill has packs made again with what was mended, and with the records of the backup. It reports whether the bucket is there.
+func (s *Store) refill(ctx context.Context, backup *View, report *MendReport) (objects bool, err error) {
 	defer s.coordinator.Looked()
 	if err := s.cutMended(ctx, nil, false); err != nil {
-		return report, err
+		return false, err
 	}
-	objects, err := s.lookIntoBucket(ctx)
-	if err != nil {
-		return report, err
+	if objects, err = s.lookIntoBucket(ctx); err != nil {
+		return false, err
 	}
 	if before := s.lacks(objects); before > 0 {
 		err = s.cutMended(ctx, s.copiesIn(backup), objects)
 		report.Found = before - min(before, s.lacks(objects))
 	}
-	known := s.Damaged()
-	report.Damaged = slices.DeleteFunc(report.Damaged, func(file string) bool {
-		return !slices.ContainsFunc(known, func(d KnownDamage) bool { return d.File == file && !d.Spared })
-	})
-	return report, err
+	return objects, err
+}
+
+// uploadMended returns when the bucket has all packs and knows of them, or with what keeps it from that.
+func (s *Store) uploadMended(ctx context.Context, there bool) error {
+	if !there {
+		return fmt.Errorf("%w: the bucket does not answer, or has nothing of this store", ErrUnavailable)
+	}
+	if _, err := s.uploadSealed(ctx); err != nil {
+		return err
+	}
+	s.coordinator.Mover().Tell()
+	passed, err := s.uploadSealed(ctx)
+	return errors.Join(append(passed, err)...)
 }
 
 // lookIntoBucket finds objects that are gone, and reports whether the bucket is there.
@@ -113,19 +176,19 @@ func (s *Store) lookIntoBucket(ctx context.Context) (there bool, err error) {
 	return err == nil, err
 }
 
-// lacks counts the records that are missing and were not given up. With objects it adds those of packs of which only a damaged one is left.
+// lacks counts the records that are missing. With objects it adds those of packs of which each copy is damaged.
 func (s *Store) lacks(objects bool) (n uint64) {
 	for _, m := range s.Missing() {
-		if !m.GivenUp {
-			n += uint64(m.Last + 1 - m.First)
-		}
+		n += uint64(m.Last + 1 - m.First)
 	}
 	if !objects {
 		return n
 	}
 	s.ledger.Read(func(c *catalog.Catalog) {
 		for _, pack := range s.coordinator.OnlyDamaged(c) {
-			n += c.Readable(pack)
+			for _, r := range c.Readable(pack) {
+				n += r.Last + 1 - r.First
+			}
 		}
 	})
 	return n

@@ -56,8 +56,17 @@ func missingRecords(cat *catalog.Catalog, r catalog.Range, givenUp bool) Missing
 	return m
 }
 
+// missingAt describes records that were in a file or an object.
+func missingAt(cat *catalog.Catalog, ranges []catalog.Range, file string) (missing []MissingRecords) {
+	for _, r := range ranges {
+		s, _ := cat.ByOrdinal(r.Ordinal)
+		missing = append(missing, MissingRecords{Stream: s.Name, ID: r.Ordinal, First: Seq(r.First), Last: Seq(r.Last), File: file})
+	}
+	return missing
+}
+
 // GiveUp says that some of the records that Missing lists are not looked for any more, because nobody has them. From then on they are no damage for
-// Verify and for whoever watches the store, and the file that was damaged may go. Reading them stays ErrCorrupt. This cannot be undone.
+// Verify and for whoever watches the store, and the file that was damaged may go. Reading them stays ErrCorrupt, unless Mend finds them in a backup after all.
 // Records that are not missing stay as they are.
 func (s *Store) GiveUp(ctx context.Context, records []MissingRecords) error {
 	if err := s.use(ctx); err != nil {

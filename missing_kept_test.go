@@ -2,7 +2,9 @@ package aof_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -109,5 +111,70 @@ func TestADamagedFileWithoutTheBucket(t *testing.T) {
 		fill(t, stream(t, s, "b"), 1, 0)
 		synctest.Wait()
 		expectMissing(t, s, "a 7-7 in "+path)
+	})
+}
+
+// A warning tells of records that are given up because their file has to go.
+func TestAnEventTellsWhatIsGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, s, _, path, _ := withoutOne(t)
+		var told atomic.Pointer[aof.CorruptError]
+		defer s.OnEvent(func(e aof.Event) {
+			if c, is := errors.AsType[*aof.CorruptError](e.Err); is && e.Kind == aof.EventDamage && strings.Contains(e.Detail, "given up") {
+				told.Store(c)
+			}
+		})()
+		expect(t, "trim", stream(t, s, "b").TrimBefore(ctx, 2), nil)
+		<-time.After(2 * aof.DefaultDeletedAge)
+		synctest.Wait()
+		if c := told.Load(); c == nil || c.File != path || c.Stream != "a" || c.First != 7 || c.Last != 7 {
+			t.Errorf("told of %+v", c)
+		}
+	})
+}
+
+// A backup mends what was given up. If such a record is lost once more, it is looked for again.
+func TestWhatWasGivenUpIsMended(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var backup *aoftest.Disk
+		d, had := harmedStore(t, func(d *aoftest.Disk, f aof.FileInfo) {
+			backup = d.Copy()
+			d.FlipBit(f.Path, 8*int64(strings.Index(string(d.Read(f.Path)), "record 7.")))
+		})
+		s := d.Open(aoftest.Small())
+		for _, from := range []*aof.View{nil, backup.Inspect(nil)} {
+			_, err := s.Mend(ctx, from, aof.VerifyOptions{})
+			expect(t, "mend and give up", errors.Join(err, s.GiveUp(ctx, s.Missing())), nil)
+		}
+		expectMissing(t, s)
+		expectAll(t, s, had)
+		press(t, s)
+		pack := s.Packs()[0].Path
+		expect(t, "close", s.Close(), nil)
+		d.Remove(pack)
+		s = d.Open(aoftest.Small())
+		_, err := s.Mend(ctx, nil, aof.VerifyOptions{})
+		if missing := s.Missing(); err != nil || len(missing) == 0 || slices.ContainsFunc(missing, func(m aof.MissingRecords) bool { return m.GivenUp }) {
+			t.Errorf("%+v, %v", missing, err)
+		}
+	})
+}
+
+// A hot file that is gone is no other copy of its damaged pack.
+func TestAFileThatIsGoneSparesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, s, st := active(t, aoftest.Small())
+		fill(t, st, 9, 100)
+		expect(t, "seal", s.Seal(ctx), nil)
+		synctest.Wait()
+		file, pack := s.Files()[0].Path, s.Packs()[0].Path
+		expect(t, "close", s.Close(), nil)
+		d.ExpectDamage()
+		d.Remove(file)
+		d.Remove(pack)
+		known := d.Open(aoftest.Small()).Damaged()
+		if !slices.ContainsFunc(known, func(k aof.KnownDamage) bool { return k.File == pack && !k.Spared }) {
+			t.Errorf("%+v", known)
+		}
 	})
 }

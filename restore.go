@@ -39,7 +39,7 @@ type Restored struct {
 	Packs        int   // packs in the bucket that the store needs
 	Bytes        int64 // their size there
 	Missing      []MissingObject
-	Lacks        []MissingRecords // records before the last one of their stream that the bucket does not have
+	Lacks        []MissingRecords // records that the bucket knows of and does not have; of those in a Missing object, File is its key
 	Unknown      int              // objects among the packs that the store does not know; they are left alone
 	UnknownBytes int64
 }
@@ -361,6 +361,9 @@ func (r *restore) report(b *begin.Beginning) {
 	r.result.Store = fmt.Sprintf("%x", b.Journal.Store)
 	r.result.Decisions, r.result.Epoch = b.Catalog.LastSeq(), b.Journal.Epoch
 	r.result.Lacks = missingOf(b.Catalog)
+	for _, o := range r.result.Missing {
+		r.result.Lacks = append(r.result.Lacks, missingAt(b.Catalog, b.Catalog.Readable(idIn(o.Key)), o.Key)...)
+	}
 	for s := range b.Catalog.Streams() {
 		st := RestoredStream{Name: s.Name, ID: s.Ordinal, First: Seq(s.First), Last: Seq(s.SealedNext - 1), Records: s.SealedNext - s.First}
 		for _, g := range s.Segments {

@@ -197,6 +197,11 @@ func (l *lost) expectRestored(t *testing.T, fsy fsys.FS, rep *Restored) {
 			t.Errorf("%s: metadata %q", name, st.metadata)
 		}
 		got := rep.Streams[i]
+		for _, m := range rep.Lacks {
+			if m.ID == got.ID {
+				got.Records += uint64(m.Last + 1 - m.First)
+			}
+		}
 		if got.Name != name || got.First != first || got.Last != last || last > 0 && (got.Records != uint64(last-first)+1 || got.Bytes == 0 || got.Newest.IsZero()) {
 			t.Errorf("%+v", got)
 		}

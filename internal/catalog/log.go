@@ -114,6 +114,7 @@ func (l *Log) apply(seq uint64, d Decision, recalled []*stream) (forgotten []*st
 		l.nextPack++
 		l.retire(Object{Pack: d.Pack, Claim: l.Claim()})
 	case Merged:
+		l.regain(d)
 		forgotten = l.applyMerged(seq, d)
 	case Claimed:
 		l.applyClaimed(seq, d)

@@ -140,25 +140,23 @@ func (l *Log) MissingIn(pack uint64) (open, givenUp []Range) {
 			missing = append(missing, Range{m.Ordinal, max(m.First, first), m.Last})
 		}
 	}
-	return l.split(missing)
+	return split(missing, l.givenUp)
 }
 
-// Readable is how many records of a pack somebody could ask for and get.
-func (l *Log) Readable(pack uint64) (n uint64) {
+// Readable returns the records of a pack that somebody could ask for and get.
+func (l *Log) Readable(pack uint64) (has []Range) {
 	p, _ := l.byID.get(pack)
 	if p == nil {
-		return 0
+		return nil
 	}
-	for _, s := range p.decision().Segments {
+	d := p.decision()
+	for _, s := range d.Segments {
 		if first, live := l.begins(s.Ordinal); live && s.Last >= first {
-			n += s.Last + 1 - max(s.First, first)
+			has = append(has, Range{s.Ordinal, max(s.First, first), s.Last})
 		}
 	}
-	open, givenUp := l.MissingIn(pack)
-	for _, r := range slices.Concat(open, givenUp) {
-		n -= r.Last + 1 - r.First
-	}
-	return n
+	has, _ = split(has, d.Missing)
+	return has
 }
 
 // lacksAny reports whether a pack lacks records.
@@ -216,22 +214,32 @@ func (l *Log) pruneGivenUp() {
 	l.givenUp = kept
 }
 
-// split parts ranges into what is looked for and what was given up.
-func (l *Log) split(missing []Range) (open, givenUp []Range) {
-	for _, m := range missing {
-		for _, g := range l.givenUp {
+// regain forgets what was given up of records that a merged pack has again. If they are lost once more, that is news.
+func (l *Log) regain(d Merged) {
+	for _, pack := range d.From {
+		if _, givenUp := l.MissingIn(pack); len(givenUp) > 0 {
+			found, _ := split(givenUp, d.Missing)
+			l.givenUp, _ = split(l.givenUp, found)
+		}
+	}
+}
+
+// split parts ranges into what lies outside some others, which are sorted, and what lies inside them.
+func split(ranges, by []Range) (outside, inside []Range) {
+	for _, m := range ranges {
+		for _, g := range by {
 			if g.Ordinal != m.Ordinal || g.Last < m.First || g.First > m.Last {
 				continue
 			}
 			if g.First > m.First {
-				open = append(open, Range{m.Ordinal, m.First, g.First - 1})
+				outside = append(outside, Range{m.Ordinal, m.First, g.First - 1})
 			}
-			givenUp = append(givenUp, Range{m.Ordinal, max(m.First, g.First), min(m.Last, g.Last)})
+			inside = append(inside, Range{m.Ordinal, max(m.First, g.First), min(m.Last, g.Last)})
 			m.First = g.Last + 1
 		}
 		if m.First <= m.Last {
-			open = append(open, m)
+			outside = append(outside, m)
 		}
 	}
-	return open, givenUp
+	return outside, inside
 }

@@ -249,7 +249,7 @@ func (c *Catalog) Missing() (open, givenUp []Range) {
 			missing = c.between(missing, s)
 		}
 	}
-	open, givenUp = c.split(missing)
+	open, givenUp = split(missing, c.givenUp)
 	for _, pack := range c.lacking {
 		more, gone := c.MissingIn(pack)
 		open, givenUp = append(open, more...), append(givenUp, gone...)
@@ -263,7 +263,7 @@ func (c *Catalog) MissingOf(ordinal uint32) (open, givenUp []Range) {
 	if !ok || s.deleted {
 		return nil, nil
 	}
-	open, givenUp = c.split(c.between(nil, s))
+	open, givenUp = split(c.between(nil, s), c.givenUp)
 	for _, pack := range c.lacking {
 		more, gone := c.MissingIn(pack)
 		others := func(r Range) bool { return r.Ordinal != ordinal }

@@ -62,10 +62,11 @@ type Config struct {
 // Event is a snapshot that was written, or an action that failed and waits for
 // something to change.
 type Event struct {
-	Action Action
-	Mended bool // the hot file can be read again, which could not be
-	Detail string
-	Err    error
+	Action  Action
+	Mended  bool // the hot file can be read again, which could not be
+	Detail  string
+	Err     error
+	GivenUp []catalog.Range // missing records that nobody looks for any more, because the hot file goes
 }
 
 // Coordinator does the background work of one store. The actions of each worker are methods of a type of its own, which sees core and none of

@@ -77,7 +77,7 @@ func (co *core) toRefill(cat *catalog.Catalog) uint64 {
 	}
 	if co.mover.Bucket != nil {
 		for _, pack := range co.mover.Bucket.Packs.Doubted() { // and so may be its hot file
-			if f, known := cat.PackFile(pack); known && f.Needed && f.Evicted && co.mu.recut[pack] && !co.mu.refills[pack] && cat.Weight(pack).Hot {
+			if f, known := cat.PackFile(pack); known && f.Needed && !co.cfg.Warm.Sound(pack) && co.mu.recut[pack] && !co.mu.refills[pack] && cat.Weight(pack).Hot {
 				return pack
 			}
 		}
@@ -91,21 +91,22 @@ func (co *core) toRefill(cat *catalog.Catalog) uint64 {
 		return 0
 	}
 	for pack := range cat.PackIDs() {
-		if open, _ := cat.MissingIn(pack); len(open) > 0 && !co.mu.refills[pack] && !cat.Weight(pack).Hot {
+		open, givenUp := cat.MissingIn(pack)
+		if len(open)+len(givenUp) > 0 && !co.mu.refills[pack] && (len(open) == 0 || !cat.Weight(pack).Hot) {
 			return pack
 		}
 	}
 	return 0
 }
 
-// OnlyDamaged are the packs of which nothing is left but an object that is damaged or gone.
+// OnlyDamaged are the packs of which each copy is damaged or gone: the object, and the file on the disk if there is one.
 func (co *core) OnlyDamaged(cat *catalog.Catalog) (packs []uint64) {
 	if co.mover.Bucket == nil {
 		return nil
 	}
 	return slices.DeleteFunc(co.mover.Bucket.Packs.Doubted(), func(pack uint64) bool {
 		f, _ := cat.PackFile(pack)
-		return !f.Needed || !f.Evicted || cat.Weight(pack).Hot
+		return !f.Needed || co.cfg.Warm.Sound(pack) || cat.Weight(pack).Hot
 	})
 }
 
@@ -230,7 +231,7 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 		ct.lookedAt(f, true)
 		name, size = f.Name(), ct.foreseenPack(f, runs)
 	} else {
-		k.in = ct.segmentsOf(&p)
+		k.in = ct.copiesOf(&p)[0]
 	}
 	gone := p.Evicted && ct.mover.Bucket != nil && !ct.mover.Bucket.Packs.Sound(was)
 	harmed := !p.Evicted && !ct.cfg.Warm.Sound(was)
@@ -239,9 +240,10 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 	} else if gone {
 		name = "the object of " + name
 	} else if harmed {
-		if damage, err := ct.cfg.Warm.Verify(context.Background(), was, func() {}); err != nil || len(damage) == 0 {
+		if is, err := ct.isLost(was); !is {
 			return err // the disk may give these bytes another time
 		}
+		gone = true
 	} else if k.from == nil {
 		if found, err := k.finds(open); err != nil || !found {
 			return err
@@ -255,9 +257,17 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 	return ct.remake(&k, runs, &p, last, name, gone)
 }
 
-// orPack returns a source that reads records in a pack, and asks another source, nil for none, for those that the pack has not got either.
-func (ct *cutter) orPack(p *catalog.PackState, from Source) Source {
-	old := packer{c: ct, in: ct.segmentsOf(p)}
+// isLost reports whether a pack on the disk is damaged. One that is gone may be put back: it counts only once somebody has asked for mending.
+func (ct *cutter) isLost(pack uint64) (bool, error) {
+	damage, err := ct.cfg.Warm.Verify(context.Background(), pack, func() {})
+	ct.mu.Lock()
+	defer ct.mu.Unlock()
+	return err == nil && len(damage) > 0 || ct.mu.asked && errors.Is(err, fs.ErrNotExist), err
+}
+
+// orPack returns a source that reads records in a copy of a pack, and asks another source, nil for none, for those that the copy has not got either.
+func (ct *cutter) orPack(p *catalog.PackState, in func(ordinal uint32) *read.File, from Source) Source {
+	old := packer{c: ct, in: in}
 	return func(ordinal uint32, first, last uint64, add func(segment.Record, uint64) error) error {
 		lost := func(a, b uint64) error {
 			if a, b = max(a, first), min(b, last); from == nil || a > b {
@@ -298,8 +308,10 @@ func (ct *cutter) mendLater(file, pack uint64, err error) {
 // gone, the new pack need not have more than p had.
 func (ct *cutter) remake(k *packer, runs []catalog.Run, p *catalog.PackState, last uint64, name string, gone bool) error {
 	was := p.Pack
-	if k.file != nil { // it may have lost more since it was cut
-		k.from = ct.orPack(p, k.from)
+	for i, in := range slices.Backward(ct.copiesOf(p)) {
+		if i > 0 || k.file != nil { // a file may have lost more since it was cut. Without one, the nearest copy is what is cut
+			k.from = ct.orPack(p, in, k.from)
+		}
 	}
 	w, err := ct.cfg.Warm.Write(k.pack, k.pass, ct.cutting.Calm, func(add func([]byte) error) error { return k.runs(runs, add) })
 	if err == nil { // what is left out must be gone for good before nothing has it any more
@@ -340,17 +352,30 @@ func (ct *cutter) mayReplace(p *catalog.PackState, lacks []catalog.Range) error 
 	return fmt.Errorf("%w%s, and nothing else has its records: it stays as it is", packs.ErrDamaged, fsys.BadSector)
 }
 
-// segmentsOf returns the segments of a pack as files, read from the nearest copy.
-func (ct *cutter) segmentsOf(p *catalog.PackState) func(ordinal uint32) *read.File {
-	cfg := locator.Config{Ledger: ct.cfg.Ledger, Warm: ct.cfg.Warm, Store: ct.cfg.Store}
-	if ct.mover.Bucket != nil {
+// copiesOf returns the copies of a pack, the nearest first. Each gives the segment of a stream as a file.
+func (ct *cutter) copiesOf(p *catalog.PackState) (copies []func(ordinal uint32) *read.File) {
+	cfg, at := locator.Config{Ledger: ct.cfg.Ledger, Warm: ct.cfg.Warm, Store: ct.cfg.Store}, ct.cfg.Ledger.Place(p.Pack)
+	run := func(ordinal uint32) catalog.PackRun {
+		i, _ := slices.BinarySearchFunc(p.Segments, ordinal, func(g catalog.Segment, o uint32) int { return cmp.Compare(g.Ordinal, o) })
+		return p.Run(p.Segments[i])
+	}
+	if ct.mover.Bucket != nil && at.Evicted {
 		cfg.Cold = ct.mover.Bucket.Packs
 	}
-	below, at := locator.New(cfg), ct.cfg.Ledger.Place(p.Pack)
-	return func(ordinal uint32) *read.File {
-		i, _ := slices.BinarySearchFunc(p.Segments, ordinal, func(g catalog.Segment, o uint32) int { return cmp.Compare(g.Ordinal, o) })
-		return below.File(ordinal, p.Run(p.Segments[i]), at, read.Wanted{End: p.Segments[i].Last, All: true})
+	below := locator.New(cfg)
+	copies = append(copies, func(ordinal uint32) *read.File {
+		r := run(ordinal)
+		return below.File(ordinal, r, at, read.Wanted{End: r.Last, All: true})
+	})
+	if ct.mover.Bucket == nil || at.Evicted || !at.Uploaded {
+		return copies
 	}
+	if o, err := ct.mover.Bucket.Packs.Pack(p.Pack); err == nil {
+		copies = append(copies, func(ordinal uint32) *read.File {
+			return below.In(ordinal, run(ordinal), o.Name(), o.Part(0, o.Size(), false, nil))
+		})
+	}
+	return copies
 }
 
 // finds reports whether one of the records can be read.
@@ -426,6 +451,9 @@ func (kp *keeper) giveUpMissing(file uint64) error {
 	})
 	if errors.Is(err, errOvertaken) {
 		return nil
+	}
+	if err == nil {
+		kp.event(Event{Action: Action{Kind: Recycle, File: file}, GivenUp: open})
 	}
 	return err
 }

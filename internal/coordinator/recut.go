@@ -72,11 +72,14 @@ func (ct *cutter) cutFor(a Action) error {
 	return ct.cut(a.File)
 }
 
-// refills reports whether a pack is to be made again of what is left of it, and returns its hot file, nil if that has gone.
+// refills reports whether a pack is to be made again of what is left of it, and returns its hot file, nil if that has gone or is not needed.
 func (ct *cutter) refills(pack uint64) (f *journal.File, is bool) {
 	hot := uint64(0)
 	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		if is = ct.toRefill(cat) == pack; is && cat.Weight(pack).Hot {
+		is = ct.toRefill(cat) == pack
+		ct.mu.Lock()
+		defer ct.mu.Unlock()
+		if is && ct.mu.recut[pack] && cat.Weight(pack).Hot { // a file that nothing is looked for in may go at any moment
 			p, _ := cat.PackFile(pack)
 			hot = p.File
 		}
