@@ -56,3 +56,19 @@ func TestWhoeverDeletesAtATerminalIsAsked(t *testing.T) {
 		})
 	}
 }
+
+// Whoever gives up records is shown those too that nobody has met yet.
+func TestWhoeverGivesUpIsShownAll(t *testing.T) {
+	everywhere(t, func(t *testing.T) *cli {
+		c := newCLI(t)
+		c.okPipe("one\nthe second\nthree\n", "append", "orders", "--hot-only")
+		c.ok("seal", "--hot-only")
+		c.harm("the second")
+		return c
+	}, func(t *testing.T, c *cli) {
+		shown, code := c.answering("y", "mend", "--give-up")
+		if asked, done, _ := strings.Cut(shown, "Go on?"); code != exitDone || !strings.Contains(asked, "record 2 is missing") || !strings.Contains(done, "given up") {
+			t.Errorf("exit code %d\n%s", code, shown)
+		}
+	})
+}

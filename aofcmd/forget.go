@@ -49,7 +49,9 @@ much is free:
    "files":["journal/0000000000000002.aof"],
    "objects":["packs/0000000000000001-0000000000000001.pack.zst"],"others_bytes":0,
    "needs_bytes":0,"free_bytes":0}
-until is there if another copy of the store may need some of these objects for so long.`
+until is there if another copy of the store may need some of these objects for so long.
+given_up lists other records that are missing in a damaged file which has to go, as the
+lacks of aof mend does.`
 
 func (a *app) forgetCommand() *cobra.Command {
 	before, id, dry, yes := number{least: 1}, number{least: 1}, false, false
@@ -113,9 +115,10 @@ func (a *app) agreeToForget(ctx context.Context, yes bool, plan func(*aof.View) 
 }
 
 type forgetReport struct {
-	Stream  string `json:"stream"`
-	ID      uint32 `json:"id"`
-	Removed uint64 `json:"removed"`
+	Stream  string          `json:"stream"`
+	ID      uint32          `json:"id"`
+	Removed uint64          `json:"removed"`
+	GivenUp []lackedRecords `json:"given_up,omitempty"` // other records, which were missing in a damaged file that goes
 
 	backup bool // its objects are the original's
 }
@@ -155,7 +158,8 @@ func (a *app) wouldForget(v *aof.View, name string, o aof.ForgetOptions) error {
 	if err != nil {
 		return a.notForgotten(name, v.Recovery(), err)
 	}
-	plan := forgetPlan{forgetReport: forgetReport{p.Stream, p.ID, p.Records, v.Recovery().Backup}, DryRun: true, Files: append([]string{}, p.Files...), Objects: append([]string{}, p.Objects...), Others: p.Others, Needs: p.Needs, Free: p.Free, there: there}
+	givesUp, _ := reportLacked(p.GivesUp)
+	plan := forgetPlan{forgetReport: forgetReport{p.Stream, p.ID, p.Records, givesUp, v.Recovery().Backup}, DryRun: true, Files: append([]string{}, p.Files...), Objects: append([]string{}, p.Objects...), Others: p.Others, Needs: p.Needs, Free: p.Free, there: there}
 	if !p.Until.IsZero() {
 		plan.Until = p.Until.UTC().Format(time.RFC3339)
 	}
@@ -169,6 +173,10 @@ func (p forgetPlan) text(w io.Writer) {
 		return
 	}
 	fmt.Fprintf(w, "%s: would be forgotten, with %s\n", p.who(), plural(p.Removed, "record"))
+	if len(p.GivenUp) > 0 {
+		fmt.Fprintln(w, "a damaged file would go, and other records that are missing in it would be given up. `aof mend BACKUP` takes them from a backup:")
+		lackedText(w, p.GivenUp)
+	}
 	if len(p.Files)+len(p.Objects) > 0 {
 		fmt.Fprintln(w, "these hold such records, or may, and would be removed or written again without them:")
 	}
@@ -213,7 +221,8 @@ func (a *app) forget(ctx context.Context, s *aof.Store, name string, o aof.Forge
 		}
 	}
 	done := unlessSoon(longWait, func() { a.noteForget(s) })
-	err := s.Forget(ctx, name, o)
+	givenUp, err := a.givingUp(s, func() error { return s.Forget(ctx, name, o) })
+	report.GivenUp = givenUp
 	done()
 	var left *aof.RemainsError
 	switch {
@@ -223,6 +232,20 @@ func (a *app) forget(ctx context.Context, s *aof.Store, name string, o aof.Forge
 		return a.notForgotten(name, s.Recovery(), err)
 	}
 	return a.report(report, report.text)
+}
+
+// givingUp runs forget, and returns the missing records that were given up meanwhile. After a failure there is no report, so it notes them.
+func (a *app) givingUp(s *aof.Store, forget func() error) ([]lackedRecords, error) {
+	given := func() []aof.MissingRecords {
+		return slices.DeleteFunc(s.Missing(), func(m aof.MissingRecords) bool { return !m.GivenUp })
+	}
+	before := given()
+	err := forget()
+	lacks, _ := reportLacked(beyond(given(), before))
+	if err != nil {
+		lackedText(a.err, lacks)
+	}
+	return lacks, err
 }
 
 // notForgotten is why nothing was found to be forgotten, or another error.
@@ -280,6 +303,10 @@ func (r forgetReport) line(w io.Writer) {
 		where = "no file of this backup"
 	}
 	fmt.Fprintf(w, "%s: forgotten, with %s: %s holds them any more\n", r.who(), plural(r.Removed, "record"), where)
+	if len(r.GivenUp) > 0 {
+		fmt.Fprintln(w, "a damaged file had to go, in which other records were missing. `aof mend BACKUP` still takes them from a backup:")
+		lackedText(w, r.GivenUp)
+	}
 }
 
 // original says what a backup leaves to the store that it was made of.

@@ -17,9 +17,11 @@ func (a *app) forgetMany(ctx context.Context, s *aof.Store, names []string) erro
 	there := maps.Collect(s.Streams())
 	found := map[string]bool{}
 	done := unlessSoon(longWait, func() { a.noteForget(s) })
-	err := s.ForgetAll(ctx, func(name string, _ uint32) bool {
-		found[name] = slices.Contains(names, name)
-		return found[name]
+	givenUp, err := a.givingUp(s, func() error {
+		return s.ForgetAll(ctx, func(name string, _ uint32) bool {
+			found[name] = slices.Contains(names, name)
+			return found[name]
+		})
 	})
 	done()
 	var left *aof.RemainsError
@@ -41,7 +43,8 @@ func (a *app) forgetMany(ctx context.Context, s *aof.Store, names []string) erro
 			continue
 		}
 		info := there[name]
-		report := forgetReport{name, info.ID, info.Records(), isBackup(s)}
+		report := forgetReport{name, info.ID, info.Records(), givenUp, isBackup(s)}
+		givenUp = nil // the first report has them
 		if err := a.report(report, report.line); err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -14,87 +15,179 @@ import (
 	"github.com/aof2/aof/aofhttp"
 )
 
-func (a *app) mendCommand() *cobra.Command {
-	giveUp, dry, yes := false, false, false
-	tier := oneOf{value: "local", choices: []string{"local", "all"}}
-	cmd := &cobra.Command{
-		Use:   "mend [BACKUP]",
-		Short: "Repair damaged files from a backup, or give up what nobody has",
-		Long: `Without BACKUP, list the records that no copy has any more, neither on the disk nor in the
-bucket. All others are safe, and go on into packs and the bucket. The bucket is only listed;
-to read its objects too, run "aof verify --tier all".
+const mendHelp = `Without BACKUP, or with --dry-run, verify the store, list the records that no copy has any more,
+neither on the disk nor in the bucket, and change nothing. All others are safe, and go on into
+packs and the bucket. The bucket is only listed; --tier all reads its objects too.
 
 With BACKUP, the directory of a backup, verify the store, and replace each damaged file by the
 copy there. Files that are complete never change, so every backup made since has the same
 bytes; a copy that is damaged itself is not taken. Where the backup is older than that, missing
-records are taken from it one by one. The backup stays as it is. --tier all reads the objects
-of the bucket too, and mends those that are damaged. Objects that are gone from the
-bucket count as lost: if it keeps versions, put them back there first.
+records are taken from it one by one. The backup stays as it is. With --tier all, damaged
+objects are mended too. mend waits until the bucket has what was mended. Packs and objects that
+are gone count as lost: if they were moved, or the bucket keeps versions, put them back first.
 
 With --give-up, say that nobody looks any more for what is still missing. From then on it is no
 damage for verify, restore, the page of a server and its alerts, and the damaged files may go.
-Reading these records is an error for ever. On a terminal, mend lists them and asks first;
---yes is the answer for those who know.
+Reading these records is an error, unless a backup mends them after all. On a terminal, mend
+lists them and asks first; --yes is the answer for those who know.
 
-The exit code is 1 as long as records are missing that were not given up.
+The exit code is 1 as long as records are missing that were not given up, or something stays
+damaged.
 
 With --json, mended are the files that were replaced, damaged those of which the backup has no
-intact copy, and found is how many missing records are back:
-  {"mended":["journal/..."],"damaged":[],"found":1,
-   "lacks":[{"stream":"s","id":1,"first":4,"last":5,"file":"journal/...","given_up":false}]}`,
+intact copy, and found is how many missing records are back. uploaded are damaged objects whose
+records the bucket has again, and upload_error is there if it may lack what was mended:
+  {"mended":["journal/..."],"damaged":[],"found":1,"uploaded":[],
+   "lacks":[{"stream":"s","id":1,"first":4,"last":5,"file":"journal/...","given_up":false}]}`
+
+func (a *app) mendCommand() *cobra.Command {
+	giveUp, dry, yes, most := false, false, false, number{}
+	tier := oneOf{value: "local", choices: []string{"local", "all"}}
+	cmd := &cobra.Command{
+		Use:     "mend [BACKUP]",
+		Short:   "Repair damaged files from a backup, or give up what nobody has",
+		Long:    mendHelp,
 		Example: "  aof mend\n  aof mend /mnt/backup/2026-05-31\n  aof mend --give-up",
 		Args:    arguments(0, 1, "[BACKUP]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx, o := cmd.Context(), aof.VerifyOptions{Cold: tier.value == "all"}
 			switch {
 			case len(args) > 0 && giveUp:
 				return usagef("mend from the backup first, then see what is left", "--give-up goes without BACKUP")
-			case len(args) > 0:
-				return a.mendFrom(cmd.Context(), args[0], tier.value == "all")
-			case !giveUp || dry:
-				return a.listMissing(cmd.Context())
+			case len(args) > 0 && !dry:
+				return a.mendFrom(ctx, args[0], o)
+			case giveUp && !dry:
+				return a.giveUp(ctx, o, yes, most)
 			}
-			if !yes {
-				err := a.agree(cmd.Context(), func(*aof.View) error {
-					if err := a.listMissing(cmd.Context()); err != nil && classify(err).code != exitDamage { // that something is missing is why it is asked for
-						return err
-					}
-					return nil
-				})
-				if err != nil {
-					return err
-				}
+			open, err := a.listMissing(ctx, o, args)
+			if err != nil || giveUp { // that something is missing is why it is given up
+				return err
 			}
-			a.writes = true
-			return a.withStore(cmd.Context(), false, func(s *aof.Store) error {
-				_, err := s.Mend(cmd.Context(), nil, aof.VerifyOptions{}) // or damage in the open file would be found later
-				if err == nil {
-					err = s.GiveUp(cmd.Context(), s.Missing())
-				}
-				if err != nil {
-					return err
-				}
-				return a.mended(&aof.MendReport{}, s.Missing())
-			})
+			return stillMissing(open)
 		},
 	}
 	cmd.Flags().BoolVar(&giveUp, "give-up", false, "say that nobody looks any more for what is missing")
+	cmd.Flags().Var(&most, "at-most", "with --give-up: give up nothing if more records than this are missing")
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only list what is missing")
-	cmd.Flags().Var(&tier, "tier", "with BACKUP: what to verify, only the disk or the bucket as well")
+	cmd.Flags().Var(&tier, "tier", "what to verify: only the disk, or the bucket as well")
 	yesFlag(cmd, &yes)
 	return a.jsonFlag(a.changeFlags(cmd))
 }
 
-func (a *app) listMissing(ctx context.Context) error {
-	return a.withRecords(ctx, func(v *aof.View) error {
+// giveUp gives up what is missing, and no more than somebody at a terminal has agreed to.
+func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most number) error {
+	if !yes {
+		err := a.agree(ctx, func(*aof.View) error {
+			open, err := a.listMissing(ctx, o, nil)
+			if !most.set {
+				most = number{value: open, set: true}
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if most.set && a.open == nil { // for another program that does it
+		a.args = slices.Insert(slices.Clone(a.args), endOfFlags(a.args), "--at-most="+most.String())
+	}
+	a.writes = true
+	return a.withStore(ctx, false, func(s *aof.Store) error {
+		if _, err := s.Mend(ctx, nil, o); err != nil { // or damage in the open file would be found later
+			return err
+		}
+		missing := s.Missing()
+		if _, open := reportLacked(missing); most.set && open > most.value {
+			return &failure{
+				code: exitDamage, what: fmt.Sprintf("nothing was given up: %s missing, which is more than %d", isAre(open, "record"), most.value),
+				do: "`aof mend` lists them",
+			}
+		}
+		if err := s.GiveUp(ctx, missing); err != nil {
+			return err
+		}
+		return a.mended(&aof.MendReport{}, s.Missing())
+	})
+}
+
+// listMissing verifies the store, and lists the records that no copy has. It changes nothing, and returns how many of them are looked for. A backup
+// that is named has to be one of this store.
+func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []string) (open uint64, err error) {
+	err = a.withRecords(ctx, func(v *aof.View) error {
 		if why := v.Recovery().ReadOnly; why != nil {
 			return why // more may be missing than anybody knows
+		}
+		for _, backup := range backups {
+			if err := a.withBackup(ctx, backup, v.End(), func(*aof.View) error { return nil }); err != nil {
+				return err
+			}
 		}
 		missing, err := a.missingRecords(ctx, v)
 		if err != nil {
 			return err
 		}
-		return a.mended(&aof.MendReport{}, missing)
+		found, err := v.Verify(ctx, o)
+		if err != nil {
+			return err
+		}
+		for _, d := range found.Damage {
+			lost, err := unreadable(ctx, v, d)
+			if err != nil {
+				return err
+			}
+			missing = append(missing, beyond(lost, missing)...)
+		}
+		open, err = a.reportMended(&aof.MendReport{}, missing)
+		return err
 	})
+	return open, err
+}
+
+// unreadable returns the damaged records that no other copy has either. Of a bucket that cannot be asked nothing is known.
+func unreadable(ctx context.Context, v *aof.View, d aof.Damage) (lost []aof.MissingRecords, err error) {
+	if d.Stream == "" || d.First == 0 {
+		return nil, nil
+	}
+	info, err := v.Stream(d.Stream)
+	if err != nil {
+		return nil, err
+	}
+	r, err := v.Reader(d.Stream, aof.ReaderOptions{From: max(d.First, info.Bounds.First), To: d.Last})
+	if err != nil {
+		return nil, err
+	}
+	for err == nil {
+		_, err = r.Next(ctx)
+		if c, is := errors.AsType[*aof.CorruptError](err); is && c.First != 0 {
+			lost, err = append(lost, aof.MissingRecords{Stream: d.Stream, ID: info.ID, First: c.First, Last: c.Last, File: d.File}), nil
+		}
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, aof.ErrUnavailable) {
+		err = nil
+	}
+	return lost, errors.Join(err, r.Close())
+}
+
+// beyond returns those of some records that are not among others.
+func beyond(records, others []aof.MissingRecords) []aof.MissingRecords {
+	for _, o := range others {
+		var rest []aof.MissingRecords
+		for _, m := range records {
+			if m.ID != o.ID {
+				rest = append(rest, m)
+				continue
+			}
+			before, behind := m, m
+			if before.Last = min(m.Last, o.First-1); before.First <= before.Last {
+				rest = append(rest, before)
+			}
+			if behind.First = max(m.First, o.Last+1); behind.First <= behind.Last {
+				rest = append(rest, behind)
+			}
+		}
+		records = rest
+	}
+	return records
 }
 
 // missingRecords lists the records that are missing, with those whose only object is gone from the bucket. Of one that cannot be asked nothing is known.
@@ -136,13 +229,15 @@ func ofMend(args []string) (aofhttp.Right, string, error) {
 }
 
 type mendReport struct {
-	Mended  []string        `json:"mended"`
-	Damaged []string        `json:"damaged"`
-	Found   uint64          `json:"found"`
-	Lacks   []lackedRecords `json:"lacks"`
+	Mended    []string        `json:"mended"`
+	Damaged   []string        `json:"damaged"`
+	Found     uint64          `json:"found"`
+	Uploaded  []string        `json:"uploaded"`
+	UploadErr string          `json:"upload_error,omitempty"`
+	Lacks     []lackedRecords `json:"lacks"`
 }
 
-func (a *app) mendFrom(ctx context.Context, backup string, all bool) error {
+func (a *app) mendFrom(ctx context.Context, backup string, o aof.VerifyOptions) error {
 	if a.open == nil { // another program may do it, which has another working directory
 		path, err := filepath.Abs(backup)
 		if err != nil {
@@ -156,43 +251,86 @@ func (a *app) mendFrom(ctx context.Context, backup string, all bool) error {
 	}
 	a.writes = true
 	return a.withStore(ctx, false, func(s *aof.Store) error {
-		v, err := aof.Inspect(ctx, backup, nil)
-		if errors.Is(err, aof.ErrNotFound) {
-			return &failure{code: exitNotFound, what: "there is no backup in " + backup, do: "name the directory that `aof backup` made, or into which its archive was extracted", err: err}
-		} else if err != nil {
-			return fmt.Errorf("open the backup in %s: %w", backup, err)
-		}
-		rep, err := s.Mend(ctx, v, aof.VerifyOptions{Cold: all})
-		if err = errors.Join(err, v.Close()); errors.Is(err, aof.ErrInvalid) {
-			return usagef("name a backup of the store in "+a.dir, "%s has a backup of another store", backup)
-		} else if err != nil {
-			return err
-		}
-		return a.mended(rep, s.Missing())
+		return a.withBackup(ctx, backup, s.End(), func(v *aof.View) error {
+			rep, err := s.Mend(ctx, v, o)
+			if err != nil {
+				return err
+			}
+			return a.mended(rep, s.Missing())
+		})
 	})
 }
 
-// mended reports what was mended and what is missing. It fails as long as records are looked for.
+// withBackup inspects a backup of the store that ends there, runs use and closes it.
+func (a *app) withBackup(ctx context.Context, backup string, end aof.Position, use func(*aof.View) error) error {
+	if info, err := os.Stat(backup); err == nil && !info.IsDir() {
+		return usagef("if it is the archive of a backup, extract it with `tar -xf`, and name that directory", "%s is not a directory", backup)
+	}
+	v, err := aof.Inspect(ctx, backup, nil)
+	switch {
+	case errors.Is(err, aof.ErrNotFound):
+		return &failure{code: exitNotFound, what: "there is no backup in " + backup, do: "name the directory that `aof backup` made, or into which its archive was extracted", err: err}
+	case err != nil:
+		return fmt.Errorf("open the backup in %s: %w", backup, err)
+	case v.End().Store != end.Store:
+		err = usagef("name a backup of the store in "+a.dir, "%s has a backup of another store", backup)
+	default:
+		err = use(v)
+	}
+	return errors.Join(err, v.Close())
+}
+
+// mended reports what was mended and what is missing. It fails as long as records are looked for, or something is damaged.
 func (a *app) mended(rep *aof.MendReport, missing []aof.MissingRecords) error {
-	lacks, open := reportLacked(missing)
-	report := mendReport{Mended: append([]string{}, rep.Mended...), Damaged: append([]string{}, rep.Damaged...), Found: rep.Found, Lacks: lacks}
-	err := a.report(report, func(w io.Writer) {
-		for _, f := range rep.Mended {
-			fmt.Fprintf(w, "%s: replaced by the copy in the backup\n", f)
-		}
-		if rep.Found > 0 {
-			fmt.Fprintf(w, "%s back\n", plural(rep.Found, "record is", "records are"))
-		}
-		for _, f := range rep.Damaged {
-			fmt.Fprintf(w, "%s: damaged, and the backup has no intact copy\n", f)
-		}
-		lackedText(w, lacks)
-		if len(lacks)+len(rep.Mended)+len(rep.Damaged) == 0 {
-			fmt.Fprintln(w, "no record is known to be missing; `aof verify` reads everything")
-		}
-	})
-	if err != nil || open == 0 {
+	open, err := a.reportMended(rep, missing)
+	switch {
+	case err != nil:
 		return err
+	case open == 0 && len(rep.Damaged) > 0:
+		return &failure{
+			code: exitDamage, what: plural(len(rep.Damaged), "file or object is still damaged", "files or objects are still damaged"),
+			do: "`aof verify --tier all` names the records. If the bucket was not reached, run the same command again when it is",
+		}
+	}
+	return stillMissing(open)
+}
+
+// reportMended returns how many of the missing records are looked for.
+func (a *app) reportMended(rep *aof.MendReport, missing []aof.MissingRecords) (open uint64, err error) {
+	report := mendReport{Mended: append([]string{}, rep.Mended...), Damaged: append([]string{}, rep.Damaged...), Found: rep.Found, Uploaded: append([]string{}, rep.Uploaded...)}
+	report.Lacks, open = reportLacked(missing)
+	if rep.UploadErr != nil {
+		report.UploadErr = plain(rep.UploadErr)
+	}
+	return open, a.report(report, report.text)
+}
+
+func (r mendReport) text(w io.Writer) {
+	for _, f := range r.Mended {
+		fmt.Fprintf(w, "%s: replaced by the copy in the backup\n", f)
+	}
+	if r.Found > 0 {
+		fmt.Fprintf(w, "%s back\n", plural(r.Found, "record is", "records are"))
+	}
+	for _, key := range r.Uploaded {
+		fmt.Fprintf(w, "%s: was damaged, and is replaced in the bucket\n", key)
+	}
+	for _, f := range r.Damaged {
+		fmt.Fprintf(w, "%s: damaged, and the backup has no intact copy\n", f)
+	}
+	lackedText(w, r.Lacks)
+	if len(r.Lacks)+len(r.Damaged) == 0 {
+		fmt.Fprintln(w, "no record is known to be missing")
+	}
+	if r.UploadErr != "" {
+		fmt.Fprintf(w, "the bucket may lack what was mended until `aof upload` succeeds: %s\n", r.UploadErr)
+	}
+}
+
+// stillMissing is the failure that records are looked for, nil for none.
+func stillMissing(open uint64) error {
+	if open == 0 {
+		return nil
 	}
 	return &failure{
 		code: exitDamage, what: plural(open, "record is missing, which no copy has", "records are missing, which no copy has"),

@@ -1,8 +1,10 @@
 package aofcmd
 
 import (
+	"crypto/rand"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/aof2/aof"
@@ -36,7 +38,7 @@ func TestMendRepairsOrGivesUp(t *testing.T) {
 	restored.ok("verify", "--tier", "all")
 
 	r = c.run("mend", backup, "--json", "--cold", bucket) // which the restored store has taken
-	if report := decode[mendReport](t, r.stdout); r.code != exitDone || len(report.Mended) != 1 || len(report.Lacks)+len(report.Damaged) > 0 {
+	if report := decode[mendReport](t, r.stdout); r.code != exitDone || len(report.Mended) != 1 || len(report.Lacks)+len(report.Damaged) > 0 || report.UploadErr == "" {
 		t.Errorf("%+v", r)
 	}
 	c.ok("verify")
@@ -75,5 +77,119 @@ func TestMendLooksIntoTheBucket(t *testing.T) {
 			restored.wantText(restored.ok("mend", "--give-up", "--cold", bucket), "given up")
 		}
 		restored.ok("verify", "--tier", "all", "--cold", bucket)
+	}
+}
+
+// annAndBob returns a store with a bucket and two streams, and the 200 records of bob, which hardly compress.
+func annAndBob(t *testing.T) (c *cli, bucket, records string) {
+	c, bucket = newCLI(t), t.TempDir()
+	for range 200 {
+		records += rand.Text() + "\n"
+	}
+	c.okPipe("hers\n", "append", "ann")
+	c.okPipe(records, "append", "bob")
+	c.must(os.WriteFile(filepath.Join(c.dir, configName), []byte(`cold = "`+fileURL(bucket)+`"`), 0o600))
+	return c, bucket, records
+}
+
+// backedUp makes a backup with all records.
+func (c *cli) backedUp() (backup string) {
+	backup = filepath.Join(c.t.TempDir(), "backup")
+	c.ok("backup", backup, "--all")
+	return backup
+}
+
+// harmPack changes a byte in the middle of the first pack in a directory, and returns its path.
+func (c *cli) harmPack(dir string) string {
+	c.t.Helper()
+	packs, err := filepath.Glob(filepath.Join(dir, "*.zst"))
+	c.must(err)
+	b, err := os.ReadFile(packs[0])
+	c.must(err)
+	b[len(b)/2] ^= 1
+	c.must(os.Chmod(packs[0], 0o600))
+	c.must(os.WriteFile(packs[0], b, 0o600))
+	return packs[0]
+}
+
+// Whatever only lists finds the damage that nobody has noted yet, and changes nothing. No more is given up than was agreed to.
+func TestMendSaysFirstWhatIsMissing(t *testing.T) {
+	c, _, records := annAndBob(t)
+	backup := c.backedUp()
+	c.okPipe("more\n", "append", "bob")
+	c.harm(strings.Fields(records)[99])
+	for _, args := range [][]string{{"mend"}, {"mend", backup, "--dry-run"}, {"mend"}} {
+		r := c.run(args...)
+		c.wantFailure(r, exitDamage, "1 record is missing")
+		c.wantText(r.stdout, "bob: record 100 is missing")
+	}
+	c.wantText(c.ok2("mend", "--give-up", "--dry-run"), "bob: record 100 is missing, and stood in")
+	c.fails(exitDamage, []string{"nothing was given up"}, "mend", "--give-up", "--at-most", "0")
+	c.fails(exitUsage, []string{"extract it"}, "mend", filepath.Join(c.dir, configName))
+	c.wantText(c.ok2("mend", "--give-up", "--at-most", "1"), "bob: record 100 is missing, and given up")
+	c.wantText(c.ok2("mend", backup), "1 record is back")
+	c.ok("verify", "--tier", "all")
+}
+
+// A pack that is younger than the backup, and damaged both on the disk and in the bucket, is made again of the backup's records.
+func TestMendRefillsAPackWithoutAnIntactCopy(t *testing.T) {
+	for _, tier := range []string{"local", "all"} {
+		c, bucket, records := annAndBob(t)
+		c.ok("upload")
+		backup := c.backedUp()
+		c.ok("forget", "ann")
+		c.harmPack(filepath.Join(c.dir, "warm"))
+		c.harmPack(filepath.Join(bucket, "packs"))
+		c.wantText(c.ok2("mend", backup, "--tier", tier), "200 records are back")
+		c.ok("verify", "--tier", "all")
+		restored := newCLI(t)
+		restored.ok("restore", "--from", fileURL(bucket))
+		if c.ok("cat", "bob") != records || restored.ok("cat", "bob") != records {
+			t.Errorf("%s: records are lost", tier)
+		}
+	}
+}
+
+// The verb ends when a damaged object is whole again, and says so.
+func TestMendWaitsForTheBucket(t *testing.T) {
+	c, bucket, _ := annAndBob(t)
+	c.ok("upload")
+	backup := c.backedUp()
+	object := c.harmPack(filepath.Join(bucket, "packs"))
+	c.wantText(c.ok2("mend", backup, "--tier", "all"), filepath.Base(object)+": was damaged, and is replaced in the bucket")
+	c.ok("verify", "--tier", "all")
+}
+
+// Forgetting says which records of others it gives up, before and afterwards, and a backup still mends them.
+func TestForgetNamesWhatItGivesUp(t *testing.T) {
+	c, _, records := annAndBob(t)
+	backup := c.backedUp()
+	c.okPipe("more\n", "append", "bob")
+	c.harm(strings.Fields(records)[99])
+	c.fails(exitDamage, nil, "upload")
+	c.wantText(c.ok2("forget", "ann", "--dry-run"), "would be given up", "bob: record 100 is missing")
+	if plan := decode[forgetPlan](t, c.dry("forget", "bob", "--json")); len(plan.GivenUp) > 0 {
+		t.Errorf("what is forgotten is given up: %+v", plan)
+	}
+	if got := decode[forgetReport](t, c.ok("forget", "ann", "--json")).GivenUp; len(got) != 1 || got[0].Stream != "bob" || got[0].First != 100 {
+		t.Errorf("given up: %+v", got)
+	}
+	c.wantText(c.ok2("mend", backup), "1 record is back")
+	if c.ok("cat", "bob") != records+"more\n" {
+		t.Error("records are lost")
+	}
+}
+
+// An incomplete restore names the records of an object that is gone, and does not count them.
+func TestAnIncompleteRestoreNamesWhatIsLost(t *testing.T) {
+	c, bucket, _ := annAndBob(t)
+	c.ok("upload")
+	c.okPipe("more\n", "append", "bob")
+	c.ok("upload")
+	c.must(os.Remove(c.harmPack(filepath.Join(bucket, "packs"))))
+	restore := []string{"restore", "--from", fileURL(bucket), "--incomplete"}
+	c.wantText(newCLI(t).dry(restore...), "ann: record 1 is missing", "bob: records 1 to 200 are missing, and stood in packs/")
+	if r := decode[restoreReport](t, newCLI(t).ok(append(restore, "--json")...)); len(r.Lacks) != 2 || r.Streams[1].Records != 1 {
+		t.Errorf("%+v", r)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -38,8 +39,8 @@ one stops uploading. So while a program is running, use --dry-run, which says wh
 be restored and changes nothing, or restore from a copy of the whole bucket.
 
 URL is file:///directory or s3://bucket/prefix. If objects are missing from the bucket,
-nothing is restored, unless you ask for the rest with --incomplete. If a restore is
-interrupted, run the same command again; it starts over.
+nothing is restored, unless you ask for the rest with --incomplete, which names the records
+that they had. If a restore is interrupted, run the same command again; it starts over.
 
 If records before the last one of their stream are missing, because they were damaged before
 they were uploaded, restore names them, and the exit code is 1 unless they were given up.
@@ -180,8 +181,10 @@ func (a *app) restore(ctx context.Context, from string, o *aof.RestoreOptions) e
 	for _, m := range r.Missing {
 		report.Missing = append(report.Missing, missingObject(m))
 	}
-	var open uint64
-	report.Lacks, open = reportLacked(r.Lacks)
+	report.Lacks, _ = reportLacked(r.Lacks)
+	_, open := reportLacked(slices.DeleteFunc(r.Lacks, func(m aof.MissingRecords) bool { // --incomplete has accepted the loss of these
+		return slices.ContainsFunc(r.Missing, func(o aof.MissingObject) bool { return o.Key == m.File })
+	}))
 	if err := a.report(report, func(w io.Writer) { report.text(a, w) }); err != nil || open == 0 {
 		return err
 	}
