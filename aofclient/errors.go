@@ -93,6 +93,14 @@ func matches(own, target error) bool { return errors.Is(own, target) }
 // unreachableError says that there was no answer. Nothing has happened, or a LostError is around it.
 type unreachableError struct{ err error }
 
+// unreachable never matches io.EOF, which a closed connection gives: the caller of a reader would take it for the end of the records.
+func unreachable(err error) error {
+	if errors.Is(err, io.EOF) {
+		err = fmt.Errorf("the connection was closed: %w", io.ErrUnexpectedEOF)
+	}
+	return &unreachableError{err}
+}
+
 func (e *unreachableError) Error() string { return "aof: the server does not answer: " + e.err.Error() }
 
 // Is matches aof.ErrUnavailable, so that aof.Retryable is true.
@@ -185,7 +193,7 @@ func refusal(rq *request, res *http.Response) *failure {
 			return f
 		}
 		if err != nil {
-			return &failure{err: fmt.Errorf("aof: the answer was cut off: %w", err), maybe: rq.changes, passes: true}
+			return &failure{err: unreachable(fmt.Errorf("the answer was cut off: %w", err)), maybe: rq.changes, passes: true}
 		}
 	}
 	unread := isUnread(res)

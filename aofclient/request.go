@@ -256,15 +256,17 @@ func (c *Client) send(ctx context.Context, rq *request) *failure {
 	if err != nil {
 		// Without its whole body, nothing is done.
 		arrived := connected.Load() && !distrusts(err) && !failedTo("dial", err) && (body == nil || body.stop()) && (c.o.HTTP != nil || !failedTo("write", err) && !closedBefore(err))
-		return &failure{err: &unreachableError{err}, maybe: rq.changes && arrived, passes: passes(err)}
+		return &failure{err: unreachable(err), maybe: rq.changes && arrived, passes: passes(err)}
 	}
 	if res.StatusCode < 200 || res.StatusCode > 299 {
 		defer res.Body.Close()
 		return refusal(rq, res)
 	}
 	if err := rq.take(res); err != nil {
-		var foreign *AnswerError
-		return &failure{err: err, maybe: rq.changes, passes: !errors.As(err, &foreign)}
+		if errors.As(err, new(*AnswerError)) { // of somebody else
+			return &failure{err: err, maybe: rq.changes}
+		}
+		return &failure{err: unreachable(err), maybe: rq.changes, passes: true}
 	}
 	return nil
 }
