@@ -32,7 +32,10 @@ func (ap *appender) explain(failed, unsettled error) error {
 		stopped.do = "go on with the same input, " + refusedIfThere + ap.again(durable)
 	}
 	var doubt *doubtError
-	if errors.As(err, &doubt) {
+	if errors.As(err, &doubt) && doubt.shared { // no expectation tells its records from those of others
+		stopped.do = fmt.Sprintf("look for the next %s of this input among those of others, from seq %d on. If they are not there, go on with the same input: %s. If they are: %s",
+			plural(doubt.records, "record"), doubt.next, ap.again(durable), ap.again(durable+doubt.records))
+	} else if doubt != nil {
 		ap.expect = doubt.next
 		stopped.do = "go on with the same input, " + refusedIfThere + ap.again(durable)
 	}

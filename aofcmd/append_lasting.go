@@ -19,6 +19,7 @@ import (
 type lastingTarget struct {
 	*farTarget
 	patience time.Duration // for a server whose answer was lost
+	began    aof.Position  // the end of the store before the first batch; zero until that is known
 	ended    atomic.Bool   // all of the input has been read
 	last     aof.Seq       // the last record that this append has made durable
 	records  uint64        // how many that are
@@ -36,7 +37,9 @@ const (
 // doubtError says that a batch may be in the stream or not. If it is, it begins at next or behind it.
 type doubtError struct {
 	error
-	next aof.Seq
+	next    aof.Seq
+	records uint64 // in the batch
+	shared  bool   // it may begin behind records of others
 }
 
 func (e *doubtError) Unwrap() error { return e.error }
@@ -57,7 +60,7 @@ func (t *lastingTarget) append(ctx context.Context, b *aof.Batch) (aof.Seq, erro
 		case first != 0, errors.Is(err, aof.ErrDiverged):
 			return first, err
 		case errors.As(err, &lost) && doubt == nil:
-			doubt, until = t.inDoubt(lost, cmp.Or(batch.ExpectNext, t.heard.Next)), time.Now().Add(t.patience)
+			doubt, until = t.inDoubt(lost, &batch), time.Now().Add(t.patience)
 			if batch.ExpectNext == 0 {
 				return 0, doubt
 			}
@@ -92,8 +95,8 @@ func (t *lastingTarget) tell(format string, args ...any) {
 	}
 }
 
-func (t *lastingTarget) inDoubt(lost *aofclient.LostError, next aof.Seq) error {
-	return &doubtError{next: next, error: &failure{
+func (t *lastingTarget) inDoubt(lost *aofclient.LostError, b *aof.Batch) error {
+	return &doubtError{next: cmp.Or(b.ExpectNext, t.heard.Next), records: uint64(len(b.Records)), shared: b.ExpectNext == 0, error: &failure{
 		code: exitUnavailable, err: lost, what: t.who() + " was lost while records were on their way: " + plain(lost.Err), do: "see that it answers again",
 	}}
 }
@@ -111,6 +114,11 @@ func (t *lastingTarget) attempt(ctx context.Context, b *aof.Batch, again bool) (
 		if b.ExpectNext == 0 && to.bounds().Next <= t.last {
 			return t.wentBack()
 		}
+		if t.began == (aof.Position{}) {
+			if t.began, err = to.end(ctx); err != nil {
+				return err
+			}
+		}
 		first, err = to.append(later, b)
 		t.hear(first, len(b.Records), err)
 		return err
@@ -123,13 +131,19 @@ func (t *lastingTarget) attempt(ctx context.Context, b *aof.Batch, again bool) (
 		err = send(t.farTarget)
 	}
 	var other *aof.MismatchError
-	if errors.As(err, &other) && other.Next <= t.last {
+	if errors.As(err, &other) && other.Next <= t.last || errors.Is(err, aof.ErrNotFound) && t.isOlder(ctx) {
 		return 0, t.wentBack()
 	}
 	if err == nil {
 		t.last, t.records = t.heard.Durable, t.records+uint64(len(b.Records))
 	}
 	return first, err
+}
+
+// isOlder tells a store that went back to before the stream was made from one in which the stream was deleted.
+func (t *lastingTarget) isOlder(ctx context.Context) bool {
+	now, err := t.end(ctx)
+	return t.last > 0 && (err != nil || older(now, aof.Position{Store: t.began.Store, Place: t.began.Place + t.records}))
 }
 
 func (t *lastingTarget) wentBack() error {
@@ -150,7 +164,7 @@ func wentBack(stream string, seq aof.Seq) error {
 // that does not answer is no failure.
 func (t *lastingTarget) waitDurable(ctx context.Context, seq aof.Seq) error {
 	if heard := t.heard; t.unsettled == nil && t.look(ctx) == nil {
-		if t.found && t.heard.Next <= seq {
+		if t.heard.Next <= seq && (t.found || t.isOlder(ctx)) {
 			return t.wentBack()
 		}
 		t.heard = heard

@@ -34,9 +34,9 @@ func (a *app) reading(ctx context.Context, carried, follows bool, near func(*aof
 
 // cat prints one stream.
 func (s *remote) cat(ctx context.Context, name string, o catOptions) error {
-	bounds, err := s.client.Stream(name).Bounds(ctx)
+	bounds, err := s.boundsOf(ctx, name)
 	if err != nil {
-		return s.explain(name, err)
+		return err
 	}
 	return s.catFrom(ctx, source{name, bounds, s.terms.Incomplete, func(r aof.ReaderOptions) (recordReader, error) {
 		if !o.follow && r.To < max(r.From, r.FromCursor.Seq+1) { // no record is asked for, and a reader without an end would follow
@@ -72,8 +72,8 @@ func (c *manyCat) lookAway(ctx context.Context, s *remote) error {
 func (c *manyCat) aloneAway(ctx context.Context, s *remote) (alone bool, err error) {
 	for _, name := range c.names {
 		if !isMany([]string{name}) {
-			if _, err := s.client.Stream(name).Bounds(ctx); err != nil {
-				return false, s.explain(name, err)
+			if _, err := s.boundsOf(ctx, name); err != nil {
+				return false, err
 			}
 			alone = len(c.names) == 1
 			continue

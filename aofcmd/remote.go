@@ -99,17 +99,22 @@ func (awayError) Is(target error) bool { return target == errAway }
 
 func (e awayError) Unwrap() error { return e.error }
 
-// answerWait is how long a server may take for an answer that needs no disk.
-const answerWait = 30 * time.Second
+// answerWait is how long a server may take for an answer that needs no disk. Tests have less time.
+var answerWait = 30 * time.Second
 
 // promptly asks something about a stream that a server answers at once.
 func (s *remote) promptly(ctx context.Context, name string, ask func(context.Context) error) error {
+	return s.within(ctx, answerWait, name, ask)
+}
+
+// within gives up a request that has no answer after a while.
+func (s *remote) within(ctx context.Context, while time.Duration, name string, ask func(context.Context) error) error {
 	within, end := context.WithCancel(ctx) // with a deadline, the client would wait for a server that is not there
 	defer end()
-	late := time.AfterFunc(answerWait, end)
+	late := time.AfterFunc(while, end)
 	err := ask(within)
-	if !late.Stop() && err != nil && ctx.Err() == nil {
-		return awayError{s.explainServer(errors.New("it has not answered for " + answerWait.String()))}
+	if !late.Stop() && err != nil && ctx.Err() == nil && !errors.Is(err, aof.ErrUnsettled) {
+		return awayError{s.explainServer(errors.New("it has not answered for " + while.Round(time.Second).String()))}
 	}
 	return s.explain(name, err)
 }
@@ -139,6 +144,15 @@ func (s *remote) explain(name string, err error) error {
 		return err
 	}
 	return s.explainServer(&aofhttp.Problem{Kind: answer.Kind, Detail: answer.Detail})
+}
+
+// boundsOf asks for the bounds of a stream.
+func (s *remote) boundsOf(ctx context.Context, name string) (b aof.Bounds, err error) {
+	err = s.promptly(ctx, name, func(ctx context.Context) (err error) {
+		b, err = s.client.Stream(name).Bounds(ctx)
+		return err
+	})
+	return b, err
 }
 
 // end is the position behind all records.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -20,6 +21,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/aoftest"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // proxied is a store behind a handler that runs no commands, and behind a proxy that a test can have its way with.
@@ -175,7 +177,7 @@ func TestAnAppendWhoseAnswerIsLost(t *testing.T) {
 	}{
 		"it has not arrived": {false, false, "", "0 1 2"},
 		"it has arrived":     {true, false, named + "3`", "0 1 2"},
-		"others append too":  {false, true, named + "4`", "0 1 x"},
+		"others append too":  {false, true, "from seq 4 on. If they are not there, go on with the same input: `aof append orders --server URL --lock-wait 1m --skip 1`. If they are: `aof append orders --server URL --lock-wait 1m --skip 2`", "0 1 x"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newProxied(t, ordersOf(t, nil, "0"), func(p *proxied, n int, w http.ResponseWriter, r *http.Request) bool {
@@ -230,6 +232,71 @@ func TestAnAppendStopsAtAStoreThatWentBack(t *testing.T) {
 		}
 		p.holds("orders", "0 1")
 	}
+}
+
+// A store that went back to before the stream was made is not taken for one in which that was deleted, whether more input comes or not.
+func TestAnAppendWhoseStreamIsGone(t *testing.T) {
+	for _, row := range []struct {
+		deleted bool
+		more    string
+		code    int
+	}{{false, "", exitDamage}, {false, "2\n", exitDamage}, {true, "", exitDone}, {true, "2\n", exitNotFound}} {
+		p := newProxied(t, ordersOf(t, nil), func(p *proxied, n int, w http.ResponseWriter, r *http.Request) bool {
+			answer := httptest.NewRecorder()
+			p.handler.Load().ServeHTTP(answer, r)
+			if n == 1 && !row.deleted {
+				p.serve(aoftest.Memory(t, nil))
+			} else if n == 1 {
+				_ = p.store.DeleteStream(r.Context(), "orders") // or the exit code is another one
+			}
+			maps.Copy(w.Header(), answer.Header())
+			w.WriteHeader(answer.Code)
+			_, _ = answer.Body.WriteTo(w)
+			return true
+		})
+		if r := p.appendBits("append:orders", []bit{{text: "1\n"}, {after: 1, text: row.more}}); r.code != row.code {
+			t.Errorf("%+v: %+v", row, r)
+		}
+	}
+}
+
+// A connection that is closed without an answer, or in the middle of one, is not the end of the records.
+func TestCatOfAServerThatHangsUp(t *testing.T) {
+	p := newProxied(t, ordersOf(t, nil, "1"), nil)
+	for _, begins := range []string{"", "HTTP/1.1 200 OK\r\nContent-Type: " + wire.TypeItems + "\r\nContent-Length: 9\r\nAof-Cursor: " + p.store.End().String() + "\r\n\r\n"} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !strings.HasSuffix(r.URL.Path, "/records") {
+				p.handler.Load().ServeHTTP(w, r)
+			} else if c, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				_, _ = io.WriteString(c, begins)
+				_ = c.Close()
+			}
+		}))
+		defer s.Close()
+		for _, names := range []string{"orders", "orders orders"} {
+			if r := run(t, &url.URL{Scheme: "http", Host: s.Listener.Addr().String()}, "all", "", strings.Fields("cat "+names)...); r.code != exitUnavailable {
+				t.Errorf("cat %s: %+v", names, r)
+			}
+		}
+	}
+}
+
+// An append that is never answered is given up, and sent again.
+func TestAnAppendThatIsNeverAnswered(t *testing.T) {
+	defer func(was time.Duration) { answerWait = was }(answerWait)
+	answerWait = 500 * time.Millisecond
+	p := newProxied(t, ordersOf(t, nil), func(_ *proxied, n int, _ http.ResponseWriter, r *http.Request) bool {
+		if n == 1 {
+			_, _ = io.Copy(io.Discard, r.Body)
+			<-r.Context().Done()
+		}
+		return n == 1
+	})
+	r := run(t, p.url, "append:orders", "1\n", "append", "orders", "--lock-wait", "1m")
+	if answerWait = time.Minute; r.code != exitDone && !strings.Contains(r.stderr, refusedIfThere) { // the second answer may be late too
+		t.Errorf("%+v", r)
+	}
+	p.holds("orders", "1")
 }
 
 // takesLittle is a proxy that refuses a body of more than 1,000 bytes.

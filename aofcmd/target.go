@@ -11,6 +11,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofclient"
 	"github.com/aof2/aof/aofhttp"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // target is the stream that append appends to. It need not exist yet.
@@ -190,13 +191,9 @@ func (t *farTarget) ask(ctx context.Context) (aof.Bounds, error) {
 		return t.stream.Bounds(ctx)
 	}
 	_, err := t.stream.AppendBatch(ctx, &aof.Batch{Records: make([]aof.Entry, 1), ExpectNext: math.MaxInt64})
-	var lost *aofclient.LostError
-	if errors.As(err, &lost) {
-		return aof.Bounds{}, awayError{t.explainServer(errors.New(plain(lost.Err)))}
-	}
 	var other *aof.MismatchError
 	if !errors.As(err, &other) {
-		return aof.Bounds{}, cmp.Or(err, errors.New("the server has taken an append that it had to refuse"))
+		return aof.Bounds{}, cmp.Or(t.harmless(err), errors.New("the server has taken an append that it had to refuse"))
 	}
 	return aof.Bounds{First: 1, Durable: other.Next - 1, Next: other.Next}, nil
 }
@@ -209,21 +206,40 @@ func (t *farTarget) create(ctx context.Context) error {
 	if t.found {
 		return nil
 	}
-	_, err := t.client.OpenStream(ctx, t.stream.Name(), nil)
-	var lost *aofclient.LostError
-	if t.found = err == nil; errors.As(err, &lost) { // no record is in doubt
-		return awayError{t.explainServer(errors.New(plain(lost.Err)))}
-	}
-	return t.explain("", err)
+	return t.within(ctx, 2*answerWait, "", func(ctx context.Context) error {
+		_, err := t.client.OpenStream(ctx, t.stream.Name(), nil)
+		t.found = err == nil
+		return t.harmless(err)
+	})
 }
 
-func (t *farTarget) append(ctx context.Context, b *aof.Batch) (aof.Seq, error) {
+// harmless is the error of a request that appends no record, whether it has arrived or not.
+func (t *farTarget) harmless(err error) error {
+	var lost *aofclient.LostError
+	if errors.As(err, &lost) {
+		return awayError{t.explainServer(errors.New(plain(lost.Err)))}
+	}
+	return err
+}
+
+// slowestLine is how many bytes a second a connection carries at least. An append that takes longer is given up.
+const slowestLine = 4 << 10
+
+func (t *farTarget) append(ctx context.Context, b *aof.Batch) (first aof.Seq, err error) {
 	if err := t.create(ctx); err != nil {
 		return 0, err
 	}
-	first, err := t.stream.AppendBatch(ctx, &aof.Batch{Records: b.Records, ExpectNext: b.ExpectNext})
+	size := 0
+	for i := range b.Records {
+		size += wire.ItemHeadBytes + len(b.Records[i].Data)
+	}
+	while := 2*answerWait + time.Duration(size/slowestLine)*time.Second
+	err = t.within(ctx, while, t.stream.Name(), func(ctx context.Context) (err error) {
+		first, err = t.stream.AppendBatch(ctx, &aof.Batch{Records: b.Records, ExpectNext: b.ExpectNext})
+		return err
+	})
 	t.hear(first, len(b.Records), err)
-	return first, t.explain(t.stream.Name(), err)
+	return first, err
 }
 
 // hear notes what the result of an append says about the end of the stream.
