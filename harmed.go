@@ -282,6 +282,7 @@ func (s *Store) doubtObject(pack uint64, key string) {
 	})
 	if is {
 		m.Bucket.Packs.Judge(pack, false)
+		m.Copies.Distrust()
 		m.Wake()
 	}
 }

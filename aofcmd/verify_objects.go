@@ -29,6 +29,11 @@ func (a *app) verifyObjects(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var found []aof.KnownDamage
+	for _, o := range report.Missing {
+		found = append(found, aof.KnownDamage{Damage: aof.Damage{File: o.Key, Length: o.Want, Problem: "the object is missing, or not as it was put"}})
+	}
+	a.tellFound(ctx, found, report.Snapshot) // or the program would count them as copies, and remove its own
 	report.OK = len(report.Missing) == 0
 	unwritten := a.report(report, report.text)
 	if report.OK {

@@ -20,15 +20,17 @@ const mostTold = 50
 
 // tellDamage tells the program that has the store open what was met that is damaged.
 func (a *app) tellDamage(ctx context.Context, v *aof.View) {
-	found := v.Damaged()
-	if len(found) == 0 {
-		return
-	}
+	_, running := v.Running()
+	a.tellFound(ctx, v.Damaged(), running)
+}
+
+// tellFound tells damage to the program that has the store open, if one is running.
+func (a *app) tellFound(ctx context.Context, found []aof.KnownDamage, running bool) {
 	if a.open != nil {
 		a.open.NoteDamage(found)
 		return
 	}
-	if _, running := v.Running(); !running {
+	if len(found) == 0 || !running {
 		return
 	}
 	var told []damageReport

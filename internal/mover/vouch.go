@@ -168,6 +168,13 @@ func (cs *Copies) againLocked(pack uint64) bool {
 	return cs.mu.vouch.again[pack] && cs.mu.lost[pack] == nil
 }
 
+// Distrust has the bucket asked again before any copy here is removed: one that has lost an object may have lost others.
+func (cs *Copies) Distrust() {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	clear(cs.mu.vouch.seen)
+}
+
 // vouch asks the bucket whether it has a pack. One that it has not, or not as it was, stays here.
 func (cs *Copies) vouch(pack uint64) (detail string, err error) {
 	asks := cs.asks.At()
