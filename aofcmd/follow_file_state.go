@@ -148,7 +148,7 @@ func sparse(all []noted) []noted {
 // begin has the file begun anew with the next note, behind some others.
 func (s *stateFile) begin(notes []noted) { s.size, s.old = 0, notes }
 
-// removed reports whether somebody has removed the file, which is still open. If there is another one by now, that belongs to another shipper.
+// removed reports whether somebody has removed the file, which is still open, or has put another directory in the place of its own. If there is another one by now, that belongs to another shipper.
 func (s *stateFile) removed() (bool, error) {
 	mine, err := s.f.Stat()
 	if err != nil {
@@ -160,6 +160,9 @@ func (s *stateFile) removed() (bool, error) {
 		return true, s.findDir()
 	case err == nil && !os.SameFile(mine, now):
 		return false, errShipped
+	}
+	if _, away := os.Stat(s.path); errors.Is(away, fs.ErrNotExist) { // the next run would not find it
+		return s.findDir() == nil, err
 	}
 	return false, err
 }
