@@ -372,6 +372,7 @@ func TestADamagedPackIsReadFromTheBucket(t *testing.T) {
 			expectSeqs(t, read(t, stream(t, s, "s"), aof.ReaderOptions{}), 1, last)
 		}
 		d.Fail(nil)
+		synctest.Wait() // for the events
 		if len(passed) != 3 || passed[packs[0].ID] != 1 || passed[packs[1].ID] != 1 || passed[packs[2].ID] != 1 {
 			t.Errorf("told of packs %v, harmed were the first three of %v", passed, packs)
 		}
