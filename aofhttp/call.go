@@ -49,7 +49,7 @@ func (c *call) prepare() (err error) {
 // admit finds out who asks, and whether that one may have what the route gives.
 func (c *call) admit() (caller Caller, err error) {
 	caller, err = c.identify()
-	if c.noteRefusal(err); err != nil {
+	if c.noteRefusal("", err); err != nil {
 		return caller, err
 	}
 	of := c.name

@@ -170,7 +170,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = c.shared()
 	}
-	if err != nil {
+	if c.noteWrite(err); err != nil {
 		c.refuse(err)
 	}
 	if c.route != nil && c.route.talks {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/maphash"
 	"log/slog"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,15 +27,17 @@ type refused struct {
 }
 
 type refusal struct {
-	times     int
-	last      time.Time
-	from, why string
+	times          int
+	last           time.Time
+	from, why      string
+	caller, stream string // who lacks a right, and for what; "" if the token itself is refused
 }
 
 func newRefused() *refused { return &refused{seed: maphash.MakeSeed(), by: map[uint64]*refusal{}} }
 
 // note takes down whether a request was let in. It reports whether one is refused again and again, and none was before: then it is time to say so.
-func (rs *refused) note(c *call, err error) (news bool) {
+// The stream is the one that the request writes to, or "" for the check of its token. A refusal ends only with a success for the same stream.
+func (rs *refused) note(c *call, stream string, err error) (news bool) {
 	token := c.r.Header.Get("Authorization")
 	if token == "" || c.isOwner() || err == nil && !rs.some.Load() {
 		return false
@@ -44,7 +47,9 @@ func (rs *refused) note(c *call, err error) (news bool) {
 	defer func() { rs.some.Store(len(rs.by) > 0) }()
 	key := maphash.String(rs.seed, token)
 	if err == nil {
-		delete(rs.by, key)
+		if r := rs.by[key]; r != nil && r.stream == stream {
+			delete(rs.by, key)
+		}
 		return false
 	}
 	now := time.Now()
@@ -56,6 +61,7 @@ func (rs *refused) note(c *call, err error) (news bool) {
 		rs.by[key] = r
 	}
 	r.times, r.last, r.from, r.why = r.times+1, now, c.r.RemoteAddr, err.Error()
+	r.caller, r.stream = c.caller.Name, stream
 	return before == 0 && r.times >= refusedOften
 }
 
@@ -91,16 +97,27 @@ func (rs *refused) oftenLocked(now time.Time) (often checkup.Refused) {
 			continue
 		}
 		if often.Tokens++; r.last.After(often.Last) {
-			often.Last, often.From, often.Why = r.last, r.from, r.why
+			often.Last, often.From, often.Why, often.Token, often.Stream = r.last, r.from, r.why, r.caller, r.stream
 		}
 	}
 	return often
 }
 
 // noteRefusal takes down whether the request was let in, and warns when clients begin to be kept out.
-func (c *call) noteRefusal(err error) {
-	if c.h.refused.note(c, err) {
+func (c *call) noteRefusal(stream string, err error) {
+	if c.h.refused.note(c, stream, err) {
 		c.h.o.Logger.LogAttrs(c.ctx(), slog.LevelWarn, "a client is refused again and again, and what it sends does not arrive",
 			slog.String("from", c.r.RemoteAddr), slog.String("error", err.Error()))
+	}
+}
+
+// noteWrite takes down whether a known caller had the right to append to a stream, or to create it. The error is that of the whole request.
+func (c *call) noteWrite(err error) {
+	if c.caller.May == nil || c.route.right != Append && c.route.right != Create {
+		return
+	}
+	wrote := err == nil && (c.route.right == Append || c.status == http.StatusCreated) // a PUT that finds the stream needs no right to write
+	if wrote || err != nil && ProblemOf(err).Kind == "forbidden" {
+		c.noteRefusal(c.name, err)
 	}
 }

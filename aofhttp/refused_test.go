@@ -49,3 +49,39 @@ func TestClientsThatAreKeptOutAreTold(t *testing.T) {
 		t.Errorf("when they get in again there is %+v", found)
 	}
 }
+
+// A client that lacks a right gets other requests through. These do not end the finding.
+func TestClientsThatLackARightAreTold(t *testing.T) {
+	for name, row := range map[string]struct{ method, path, grant string }{
+		"append":              {"POST", "/v1/streams/old/records", "read:old"},
+		"create":              {"PUT", "/v1/streams/new", "read:old"},
+		"create by an append": {"POST", "/v1/streams/new/records?create=true", "append:new"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const all, web = "Bearer secret of all", "Bearer secret of web"
+			allow := func(grants ...string) *aofhttp.Tokens {
+				return aofhttp.NewTokens([]aofhttp.Token{token(t, "all", time.Time{}, "all"), token(t, "web", time.Time{}, grants...)})
+			}
+			tokens := allow(row.grant, "read:old", "create:own", "append:own")
+			s := serve(t, aofhttp.Options{Allow: tokens.Allow})
+			findings := func() []wire.Finding {
+				return decode[wire.Now](t, s.ask("GET", "/v1/store", "", "Authorization", all).gives(200).body).Findings
+			}
+			s.ask("PUT", "/v1/streams/old", "", "Authorization", all).gives(201)
+			body := map[string]string{"POST": "a"}[row.method]
+			for range 3 {
+				s.ask(row.method, row.path, body, "Authorization", web).refused(403, "forbidden")
+				s.ask("PUT", "/v1/streams/old", "", "Authorization", web).gives(200)
+				s.ask("POST", "/v1/streams/own/records?create=true", "a", "Authorization", web).gives(201)
+			}
+			if found := findings(); len(found) != 1 || found[0].Kind != "refused" || !strings.Contains(found[0].What, `"web" may not write to "`+strings.Split(row.path, "/")[3]) {
+				t.Errorf("while it is refused there is %+v", found)
+			}
+			*tokens = *allow("all")
+			s.ask(row.method, row.path, body, "Authorization", web).gives(201)
+			if found := findings(); len(found) > 0 {
+				t.Errorf("with the right there is %+v", found)
+			}
+		})
+	}
+}

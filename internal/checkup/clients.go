@@ -15,6 +15,8 @@ type Refused struct {
 	From   string    // the address of the last one
 	Why    string    // it was refused
 	Last   time.Time // when that was
+	Token  string    // the name of its token, if that lacks a right
+	Stream string    // that it may not write to; "" if the token itself is refused
 }
 
 // renewal is how long before its end a certificate should be another one.
@@ -66,14 +68,21 @@ func (s *State) refused() *wire.Finding {
 		return nil
 	}
 	what := "A client is refused again and again, and what it sends does not arrive."
+	why := r.Why
+	do := "Most likely its token is mistyped, revoked or expired: `aof token list` shows those that there are, and `aof token create` makes a new one. " +
+		"After a restore, put `tokens.toml` back from where you keep it."
+	if r.Stream != "" {
+		what = fmt.Sprintf("A client with the token %q may not write to %q, and what it sends does not arrive.", r.Token, r.Stream)
+		why = fmt.Sprintf("The token %q is refused: %s", r.Token, r.Why)
+		do = "If the client has the wrong token or stream, put that right. Otherwise give the token the right, with `aof token change NAME --allow GRANT`. " +
+			"Name the grants that it is to keep too: `aof token list` shows them."
+	}
 	if r.Tokens > 1 {
 		what = fmt.Sprintf("Clients with %d tokens are refused again and again, and what they send does not arrive.", r.Tokens)
 	}
 	return &wire.Finding{
-		Kind: "refused", What: what, Why: fmt.Sprintf("%s. The last request came from %s, %s ago.", r.Why, r.From, lasting(s.Now.Sub(r.Last))),
-		Urgent: !s.appended(),
-		Do: "After a restore, put `tokens.toml` back from where you keep it, or make new tokens with `aof token create`. `aof token list` shows those that there are. " +
-			"This message ends when these clients get in, or an hour after their last request.",
-		Runbook: "Clients are refused",
+		Kind: "refused", What: what, Why: fmt.Sprintf("%s. The last request came from %s, %s ago.", why, r.From, lasting(s.Now.Sub(r.Last))),
+		Urgent: !s.appended(), Runbook: "Clients are refused",
+		Do: do + " This message ends when these tokens get in, or an hour after their last refusal.",
 	}
 }

@@ -126,6 +126,14 @@ var situations = []struct {
 		"Appends fail: the disk is full. This store takes 47.0 MiB of the disk, and other files 625.0 MiB.", "Remove or move other files",
 	},
 	{
+		"a token is unknown", checkup.State{Refused: checkup.Refused{Tokens: 1}},
+		"A client is refused again and again, and what it sends does not arrive.", "Most likely its token is mistyped",
+	},
+	{
+		"a token lacks a right", checkup.State{Refused: checkup.Refused{Tokens: 1, Token: "web1", Stream: "web4"}},
+		`A client with the token "web1" may not write to "web4", and what it sends does not arrive.`, "`aof token change NAME --allow GRANT`",
+	},
+	{
 		"a service went silent",
 		checkup.State{Silent: []checkup.Silence{{"web1", 12 * time.Minute}}},
 		`"web1" is silent: it had records in each minute, and none for 12m.`, "Look whether the program that writes them runs",
