@@ -61,7 +61,7 @@ func (h *Handler) now(awaited bool) wire.Now {
 	}
 	state.Next = s.Full()
 	short := errors.Is(state.Next, aof.ErrFull) || errors.Is(state.Writable, aof.ErrFull)
-	if short {
+	if state.IsTight() {
 		state.Frees = frees(s)
 	}
 	now := wire.Now{

@@ -27,7 +27,7 @@ type State struct {
 	History  []wire.Sample
 	Sampled  time.Duration // for how long samples have been taken; an idle store adds none
 	Now      time.Time
-	Frees    []Freed           // what trimming would free most; asked for only while the store is full
+	Frees    []Freed           // what trimming would free most; asked for only while IsTight
 	Harm     []aof.KnownDamage // what Store.Damaged says, the newest last
 	Backup   bool              // the store is a backup that has had no bucket of its own
 	Ended    time.Time         // its newest record when it was opened; zero if that is not known

@@ -134,6 +134,16 @@ var situations = []struct {
 		`A client with the token "web1" may not write to "web4", and what it sends does not arrive.`, "`aof token change NAME --allow GRANT`",
 	},
 	{
+		"the store is full, and the bucket is away",
+		checkup.State{Writable: &aof.FullError{Err: syscall.ENOSPC, UploadErr: aof.ErrUnavailable}, Frees: []checkup.Freed{{"docker", 500 * mib}}},
+		"Appends fail: there is no room for what the bucket has not got yet.", `trimming "docker" frees most: 500.0 MiB.`,
+	},
+	{
+		"a stream has filled the disk slowly",
+		checkup.State{Disk: 1000 * mib, Free: 120 * mib, Stats: &aof.Stats{WarmBytes: 870 * mib}, Frees: []checkup.Freed{{"docker", 800 * mib}}},
+		"The disk is 88 % full: this store takes 870.0 MiB of it, and other files 10.0 MiB.", `trimming "docker" frees most: 800.0 MiB.`,
+	},
+	{
 		"a service went silent",
 		checkup.State{Silent: []checkup.Silence{{"web1", 12 * time.Minute}}},
 		`"web1" is silent: it had records in each minute, and none for 12m.`, "Look whether the program that writes them runs",

@@ -32,7 +32,7 @@ func (s *State) full() *wire.Finding {
 	switch {
 	case full.UploadErr != nil:
 		f.What, f.Why, f.Runbook = fail+": there is no room for what the bucket has not got yet.", bucketReason(full.UploadErr), "Only here grows"
-		f.Do = "Make the bucket work again. Appends then go on by themselves. Until it does, trimming streams makes room."
+		f.Do = "Make the bucket work again. Appends then go on by themselves. Until it does, trimming streams makes room." + s.largest()
 	case full.Backlog > 0:
 		f.What = fail + ": too much waits to be compressed, and that does not go on."
 	case full.Budget > 0:
@@ -74,7 +74,7 @@ func (s *State) makeRoom(full *aof.FullError) string {
 	case float64(s.Frees[0].Bytes) < worthwhile*float64(s.Stats.HotBytes+s.Stats.WarmBytes):
 		more = strings.ToUpper(more[:1]) + more[1:] + ". Appends then go on by themselves. "
 		if packs := s.packs(full); packs > 0 {
-			return more + fmt.Sprintf("No stream alone frees much, but the packs take %s: trimming old records of all streams frees up to that.", size(packs))
+			return more + fmt.Sprintf("No stream alone frees much, but the packs take %s: trimming old records of all streams frees up to that.", size(packs)) + s.largest()
 		}
 		return more + fmt.Sprintf("Trimming frees next to nothing: the journal takes %s, in files that it needs whatever is in them.", size(s.Stats.HotBytes))
 	}
@@ -85,6 +85,19 @@ func (s *State) makeRoom(full *aof.FullError) string {
 		}
 	}
 	return "Trim what frees most: " + strings.Join(all, ", ") + ", or " + more + ". Appends then go on by themselves."
+}
+
+// largest is a sentence on the stream that takes most room, "" if none is known.
+func (s *State) largest() string {
+	if len(s.Frees) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" Of all streams, trimming %q frees most: %s.", s.Frees[0].Stream, size(s.Frees[0].Bytes))
+}
+
+// IsTight reports whether room is short, or soon will be. The findings then need Frees.
+func (s *State) IsTight() bool {
+	return errors.Is(s.Next, aof.ErrFull) || errors.Is(s.Writable, aof.ErrFull) || s.isCrowded() || s.soonFull() != nil
 }
 
 // packs is how much room packs take that only trimming frees, 0 if that is little beside what is lacking.
@@ -117,14 +130,14 @@ func (s *State) fills() *wire.Finding {
 		}
 		return f
 	case s.Disk > 0 && s.Free < leastFree:
-		f.What, f.Why, f.Do = "The disk is full: "+s.takers()+". Appends go on only until the open journal file is full too.", s.Surge.String(), s.freeing(true)
+		f.What, f.Why, f.Do = "The disk is full: "+s.takers()+". Appends go on only until the open journal file is full too.", s.Surge.String(), s.freeing(true)+s.largest()
 		return f
 	}
 	full := s.soonFull()
 	if full == nil || full.disk && s.isCrowded() { // crowded has the same title with and without a forecast
 		return nil
 	}
-	f.What, f.Why, f.Do = fmt.Sprintf("Appends %s.", full), s.Surge.String(), s.freeing(full.disk)
+	f.What, f.Why, f.Do = fmt.Sprintf("Appends %s.", full), s.Surge.String(), s.freeing(full.disk)+s.largest()
 	if s.Surge.Times > 0 {
 		f.What, f.Why = fmt.Sprintf("%s: appends %s.", s.Surge, full), ""
 	}
@@ -145,7 +158,7 @@ func (s *State) crowded() *wire.Finding {
 	}
 	f := &wire.Finding{
 		Kind: "disk", What: fmt.Sprintf("The disk is %d %% full: %s.", 100*(s.Disk-s.Free)/s.Disk, s.takers()),
-		Why: size(s.Free) + " are free", Do: s.freeing(true), Runbook: "Appends fail: full",
+		Why: size(s.Free) + " are free", Do: s.freeing(true) + s.largest(), Runbook: "Appends fail: full",
 	}
 	if full := s.soonFull(); full != nil && full.disk {
 		f.Kind, f.Why = "fills-up", fmt.Sprintf("%s. Appends %s", f.Why, full)
