@@ -90,6 +90,7 @@ type Handler struct {
 	census   census
 	watch    *watch
 	refused  *refused
+	dir      atomic.Pointer[string] // of the store, once ServeLocal has named it
 	began    time.Time
 	api      func() object // its description, which has the routes, and is one
 }

@@ -41,6 +41,7 @@ type Local struct {
 // Call it while the store is open: then a socket that is there was left by an earlier life. A second call for the same directory is refused until
 // the first one's socket is closed. It has no effect on the handler's other connections.
 func ServeLocal(dir string, h *Handler) (_ *Local, err error) {
+	h.dir.Store(&dir)
 	place, err := os.Stat(dir)
 	if err != nil {
 		return nil, fmt.Errorf("aofhttp: look at the directory of the store: %w", err)

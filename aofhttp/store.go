@@ -59,6 +59,9 @@ func (h *Handler) now(awaited bool) wire.Now {
 	if h.o.Certificate != nil {
 		state.Certificate, state.Distrust = h.o.Certificate()
 	}
+	if dir := h.dir.Load(); dir != nil {
+		state.FreeInodes, state.Inodes = inodes(*dir)
+	}
 	state.Next = s.Full()
 	short := errors.Is(state.Next, aof.ErrFull) || errors.Is(state.Writable, aof.ErrFull)
 	if state.IsTight() {

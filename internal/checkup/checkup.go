@@ -37,6 +37,8 @@ type State struct {
 	Surge    Surge
 	Manual   bool // the store trims what is beyond its limits only when its program says so
 
+	Inodes, FreeInodes uint64 // of the disk; 0 if they are not known, or if the file system has no limit
+
 	DiskErr error // why Free and Disk are not known
 	Awaited bool  // the bucket is being asked whether it is there, and has not answered
 
@@ -65,7 +67,7 @@ var Kinds = []string{
 func (s *State) Findings() []wire.Finding {
 	found := []wire.Finding{}
 	for _, look := range []func(*State) *wire.Finding{
-		(*State).readOnly, (*State).full, (*State).backup, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).notUploading,
+		(*State).readOnly, (*State).full, (*State).backup, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).inodes, (*State).notUploading,
 		(*State).unable, (*State).clock, (*State).alone, (*State).held, (*State).surges, (*State).silent, (*State).slow, (*State).unchecked,
 	} {
 		if f := look(s); f != nil {

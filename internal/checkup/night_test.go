@@ -144,6 +144,18 @@ var situations = []struct {
 		"The disk is 88 % full: this store takes 870.0 MiB of it, and other files 10.0 MiB.", `trimming "docker" frees most: 800.0 MiB.`,
 	},
 	{
+		"inodes run out", checkup.State{Disk: disk, Free: disk, Inodes: 200, FreeInodes: 30},
+		"The disk has used 85 % of its inodes: without them it takes no new files, and appends fail.", "`df -i`",
+	},
+	{
+		"no inode is left for the next file", checkup.State{Disk: disk, Free: disk, Inodes: 200, Next: &aof.FullError{Err: syscall.ENOSPC}},
+		"Appends go on only until the open journal file is full: there is no room for the next one. The disk has no inodes left.", "`df -i`",
+	},
+	{
+		"no inode is left", checkup.State{Disk: disk, Free: disk, Inodes: 200, Writable: &aof.FullError{Err: syscall.ENOSPC}},
+		"Appends fail: the disk has no inodes left for new files.", "`df -i`",
+	},
+	{
 		"a service went silent",
 		checkup.State{Silent: []checkup.Silence{{"web1", 12 * time.Minute}}},
 		`"web1" is silent: it had records in each minute, and none for 12m.`, "Look whether the program that writes them runs",

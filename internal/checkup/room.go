@@ -1,6 +1,7 @@
 package checkup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -30,6 +31,8 @@ func (s *State) full() *wire.Finding {
 		fail = fmt.Sprintf("Appends of more than %s fail", size(full.Fits))
 	}
 	switch {
+	case s.lacksInodes(full):
+		f.What = fail + ": the disk has no inodes left for new files."
 	case full.UploadErr != nil:
 		f.What, f.Why, f.Runbook = fail+": there is no room for what the bucket has not got yet.", bucketReason(full.UploadErr), "Only here grows"
 		f.Do = "Make the bucket work again. Appends then go on by themselves. Until it does, trimming streams makes room." + s.largest()
@@ -60,6 +63,8 @@ func Lacks(err error) int64 {
 func (s *State) makeRoom(full *aof.FullError) string {
 	more := "give the store more room"
 	switch {
+	case s.lacksInodes(full):
+		return fewerFiles + " Appends then go on by themselves."
 	case full.Budget > 0:
 		more = "give the store a larger budget, which needs a restart"
 	case full.Backlog == 0:
@@ -169,6 +174,27 @@ func (s *State) crowded() *wire.Finding {
 	return f
 }
 
+const fewerFiles = "Remove files that nobody needs: each takes an inode, however small it is. `df -i` shows how many are free."
+
+// lacksInodes reports whether the store is full because the disk takes no more files.
+func (s *State) lacksInodes(full *aof.FullError) bool {
+	return full.Budget == 0 && s.Inodes > 0 && s.FreeInodes == 0
+}
+
+// inodes warns of a disk that soon takes no more files, however many bytes are free.
+func (s *State) inodes() *wire.Finding {
+	var full *aof.FullError
+	told := errors.As(cmp.Or(s.Writable, s.Next), &full) && s.lacksInodes(full)
+	used := s.Inodes - min(s.FreeInodes, s.Inodes)
+	if told || s.Inodes == 0 || float64(used) < crowding*float64(s.Inodes) {
+		return nil
+	}
+	return &wire.Finding{
+		Kind: "disk", What: fmt.Sprintf("The disk has used %d %% of its inodes: without them it takes no new files, and appends fail.", 100*used/s.Inodes),
+		Why: fmt.Sprintf("%d of %d are free", s.FreeInodes, s.Inodes), Do: fewerFiles, Runbook: "Appends fail: full",
+	}
+}
+
 // taken is how much of the disk this store takes, and how much other files do.
 func (s *State) taken() (own, others int64) {
 	own = s.Stats.HotBytes + s.Stats.WarmBytes
@@ -192,6 +218,9 @@ func (s *State) takers() string {
 
 // blame is a sentence on who takes the disk, if it is the disk that has no room.
 func (s *State) blame(full *aof.FullError) string {
+	if s.lacksInodes(full) {
+		return " The disk has no inodes left."
+	}
 	if s.Disk == 0 || full.Budget > 0 || full.Backlog > 0 {
 		return ""
 	}
