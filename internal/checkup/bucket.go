@@ -34,7 +34,9 @@ func (s *State) notUploading() *wire.Finding {
 		}
 	case isGone(err):
 		f.What = "The bucket is not there: nothing is uploaded."
-		f.Do = "Perhaps it is not mounted, was renamed or was emptied. Put that right, and the store goes on by itself."
+		f.Do = "Perhaps it is not mounted, was renamed or was emptied. Once it is back as it was, the store goes on by itself. " +
+			"If another disk or directory is to stay in its place, restart the server, and then run `aof upload --adopt`."
+		f.Runbook = "The bucket is lost or has a new owner"
 	case advice != "":
 		f.Do = sentence(advice) + " "
 		if !errors.Is(err, syscall.EROFS) && !isLimit(err) { // the probe writes from a shell, and a few bytes

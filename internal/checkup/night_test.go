@@ -156,6 +156,10 @@ var situations = []struct {
 		"Appends fail: the disk has no inodes left for new files.", "`df -i`",
 	},
 	{
+		"an empty disk is mounted over the bucket", withBucket(aof.Stats{UploadErr: errors.New("/mnt/offsite was replaced by another directory")}),
+		"The bucket is not there: nothing is uploaded.", "restart the server, and then run `aof upload --adopt`",
+	},
+	{
 		"a service went silent",
 		checkup.State{Silent: []checkup.Silence{{"web1", 12 * time.Minute}}},
 		`"web1" is silent: it had records in each minute, and none for 12m.`, "Look whether the program that writes them runs",
