@@ -126,11 +126,13 @@ var situations = []struct {
 		"Appends fail: the disk is full. This store takes 47.0 MiB of the disk, and other files 625.0 MiB.", "Remove or move other files",
 	},
 	{
-		"a token is unknown", checkup.State{Refused: checkup.Refused{Tokens: 1}},
+		"a token is unknown",
+		checkup.State{Refused: checkup.Refused{Tokens: 1}},
 		"A client is refused again and again, and what it sends does not arrive.", "Most likely its token is mistyped",
 	},
 	{
-		"a token lacks a right", checkup.State{Refused: checkup.Refused{Tokens: 1, Token: "web1", Stream: "web4"}},
+		"a token lacks a right",
+		checkup.State{Refused: checkup.Refused{Tokens: 1, Token: "web1", Stream: "web4"}},
 		`A client with the token "web1" may not write to "web4", and what it sends does not arrive.`, "`aof token change NAME --allow GRANT`",
 	},
 	{
@@ -144,15 +146,18 @@ var situations = []struct {
 		"The disk is 88 % full: this store takes 870.0 MiB of it, and other files 10.0 MiB.", `trimming "docker" frees most: 800.0 MiB.`,
 	},
 	{
-		"inodes run out", checkup.State{Disk: disk, Free: disk, Inodes: 200, FreeInodes: 30},
+		"inodes run out",
+		checkup.State{Disk: disk, Free: disk, Inodes: 200, FreeInodes: 30},
 		"The disk has used 85 % of its inodes: without them it takes no new files, and appends fail.", "`df -i`",
 	},
 	{
-		"no inode is left for the next file", checkup.State{Disk: disk, Free: disk, Inodes: 200, Next: &aof.FullError{Err: syscall.ENOSPC}},
+		"no inode is left for the next file",
+		checkup.State{Disk: disk, Free: disk, Inodes: 200, Next: &aof.FullError{Err: syscall.ENOSPC}},
 		"Appends go on only until the open journal file is full: there is no room for the next one. The disk has no inodes left.", "`df -i`",
 	},
 	{
-		"no inode is left", checkup.State{Disk: disk, Free: disk, Inodes: 200, Writable: &aof.FullError{Err: syscall.ENOSPC}},
+		"no inode is left",
+		checkup.State{Disk: disk, Free: disk, Inodes: 200, Writable: &aof.FullError{Err: syscall.ENOSPC}},
 		"Appends fail: the disk has no inodes left for new files.", "`df -i`",
 	},
 	{
