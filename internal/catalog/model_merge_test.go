@@ -97,6 +97,7 @@ func (m *model) legalMerged(d Merged) bool {
 
 // merge applies what is legal.
 func (m *model) merge(d Merged) {
+	m.regain(d)
 	p := d.packed(0)
 	oldest := uint64(0)
 	var former []modelFormer

@@ -66,6 +66,17 @@ func (m *model) giveUp(d GivenUp) {
 	}
 }
 
+// regain forgets that records were given up which a merged pack has again.
+func (m *model) regain(d Merged) {
+	maps.DeleteFunc(m.givenUp, func(lost record, _ bool) bool {
+		has := func(r Range) bool { return r.Ordinal == lost.ordinal && r.First <= lost.seq && lost.seq <= r.Last }
+		return !slices.ContainsFunc(d.Missing, has) && slices.ContainsFunc(d.From, func(id uint64) bool {
+			from, _ := m.packByID(id)
+			return slices.ContainsFunc(from.Missing, has)
+		})
+	})
+}
+
 // lacksItsOwn reports whether each record that a pack lacks is in one of its segments.
 func lacksItsOwn(d Packed) bool {
 	for i, r := range d.Missing {
