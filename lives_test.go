@@ -200,7 +200,7 @@ func TestALifeIsNotedWhenItAppends(t *testing.T) {
 // A program that runs every few minutes leaves ten thousand lives within weeks. The store stays small and quick to open, and also who has slept
 // for longer goes on, and is told if its record is another one.
 func TestTenThousandLives(t *testing.T) {
-	lives := testsize.Pick(t, 100, 10_050)
+	lives := testsize.Pick(t, 100, 1000, 10_050)
 	d, s, st := active(t, aoftest.Small())
 	fill(t, st, 3, 0)
 	expect(t, "trim", create(t, s, "idle").TrimBefore(ctx, 1), nil)

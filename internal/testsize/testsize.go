@@ -3,14 +3,20 @@
 package testsize
 
 import (
+	"errors"
 	"os"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"testing"
 )
 
 // Variable is the variable of the environment that names the size.
 const Variable = "AOF_TESTS"
+
+// Notes is the variable of the environment that names a file. Each test that asks for the size adds its name to that, so that .ci/run need not run the
+// others a second time.
+const Notes = "AOF_TESTS_SIZED"
 
 // Size is how much a run of the tests does.
 type Size int
@@ -30,7 +36,22 @@ func Of(tb testing.TB) Size {
 	if size < 0 {
 		tb.Fatalf("%s is %q; it is whole, long or not set", Variable, name)
 	}
+	if path := os.Getenv(Notes); path != "" {
+		if err := note(path, tb.Name()); err != nil {
+			tb.Fatal(err)
+		}
+	}
 	return Size(size)
+}
+
+func note(path, test string) error {
+	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	test, _, _ = strings.Cut(test, "/")
+	_, err = f.WriteString(test + "\n")
+	return errors.Join(err, f.Close())
 }
 
 // Pick is the value for the size of this run. A long run takes the whole one unless it has its own.
