@@ -17,6 +17,9 @@ func (r *Reader) begin(s *source) (err error) {
 	if err := r.hold(s); err != nil {
 		return err
 	}
+	if t := r.past.of(s.info); t != nil && t.Live && s.packed && !s.live { // no renaming compresses: the inode was given to another file
+		t.Device, t.Inode = 0, 0
+	}
 	if s.packed && r.passed(s) {
 		return nil
 	}
@@ -130,7 +133,7 @@ func (r *Reader) inherited(s *source) (from *Text, offset int64, err error) {
 			sure = !common
 		}
 		switch {
-		case !sure, from != nil && offset == t.Offset && !own:
+		case !sure, from != nil && offset == t.Offset && !own && (!t.Live || held):
 		case held:
 			from, offset = nil, t.Offset
 		default:

@@ -176,7 +176,7 @@ func (c *chance) step() {
 
 // Whatever happens in whatever order, each line is read once, and in order.
 func TestEachLineIsReadOnceByChance(t *testing.T) {
-	for seed := range uint64(testsize.Pick(t, 40, 1500)) {
+	for seed := range uint64(testsize.Pick(t, 40, 900, 5000)) {
 		c := &chance{seed: seed, log: newLog(t), Rand: rand.New(rand.NewPCG(seed, 0))}
 		c.style, c.hole = c.IntN(6), -c.IntN(2)
 		c.banner = strings.Repeat("# what each file begins with\n", []int{0, 0, 1, 20, 150}[c.IntN(5)])
