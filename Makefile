@@ -74,7 +74,7 @@ dist-test: ## Make them from this tree, twice, install them and use them (root o
 	.ci/run dist
 
 cross: ## Compile for linux/arm64, darwin and windows
-	.ci/run cross
+	CROSS_ALL=1 .ci/run cross
 
 ci: ## Everything .ci/run does
 	.ci/run
