@@ -181,7 +181,7 @@ func (b *beside) fresh(what string, err error) bool {
 // none, nor gets another error than the one that says what has become of what they look at.
 func TestNobodyFindsDamageBesideAStoreAtWork(t *testing.T) {
 	looks, stale := 0, 0
-	for seed := range testsize.Pick(t, uint64(10), 200, 20000) {
+	for seed := range testsize.Pick(t, uint64(10), 80, 20000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := &beside{t: t, rng: rand.New(rand.NewPCG(seed, 1)), d: aoftest.NewDisk(t), o: aoftest.Small()}

@@ -32,7 +32,7 @@ func (slicing) SliceHolds() int64 { return 1 }
 // although nothing of them stays on the disk. Every record is read, and so it is when the disk is lost.
 func TestTricklingStreamsInABucketEndInFewPacks(t *testing.T) {
 	t.Run("one slice", func(t *testing.T) {
-		trickleIntoBucket(t, testsize.Pick(t, 500, 10_000), func(f fsys.FS) fsys.FS { return often{f} })
+		trickleIntoBucket(t, testsize.Pick(t, 500, 2000, 10_000), func(f fsys.FS) fsys.FS { return often{f} })
 	})
 	t.Run("many slices", func(t *testing.T) {
 		trickleIntoBucket(t, testsize.Pick(t, 500, 2000), func(f fsys.FS) fsys.FS { return slicing{often{f}} })

@@ -48,7 +48,7 @@ func TestAClockThatIsAheadAtSeveralStartsDeletesNothing(t *testing.T) {
 // However often a clock is wrong, for minutes or days, while the store is open or when it is opened: no record goes that is younger than its
 // limit, but for the eighth by which a clock may be wrong unnoticed. When the clock is right again, what is too old goes, and nobody has to help.
 func TestRecordsGoAtTheirAgeWhateverTheClockSays(t *testing.T) {
-	for seed := range uint64(testsize.Pick(t, 12, 500)) {
+	for seed := range uint64(testsize.Pick(t, 12, 80, 500)) {
 		synctest.Test(t, func(t *testing.T) { newClockHistory(t, seed).run() })
 		if t.Failed() {
 			return
