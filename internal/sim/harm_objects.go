@@ -44,7 +44,7 @@ func (l *life) harmObjects(disk *memfs.Mem, whole *Verdict, rng *rand.Rand) *Vio
 	l.Report.DamagePoints++
 	o := l.setting()
 	o.Cold = objects
-	if shows && !l.Plan.Step && rng.IntN(2) == 0 { // a mover that nobody leads is in no order
+	if shows && !l.Plan.Step { // a mover that nobody leads is in no order
 		if v := l.evictAll(disk, o); v != nil {
 			return v
 		}
