@@ -208,7 +208,7 @@ func (w *wronged) told(ctx context.Context, s *aof.Store, lost []Range, givenUp 
 			met = append(met, Range{d.Stream, uint64(d.First), uint64(d.Last)})
 		}
 	}
-	if met = joined(met); open && !slices.Equal(met, lost) || givenUp && len(report.Damage) > 0 {
+	if met = joined(met); open && !slices.Equal(met, lost) || givenUp && (len(met) > 0 || len(lost) > 0 && len(report.Damage) > 0) {
 		return violation("verify-told", "%v is missing, and a verification says %+v", lost, report.Damage)
 	}
 	disk := memfs.New(w.rng.Uint64())
