@@ -242,7 +242,7 @@ func TestPlacesOfOneStreamCostNothingForOthers(t *testing.T) {
 			for i := range others {
 				fill(t, create(t, s, fmt.Sprintf("other %d", i)), 1, 1)
 			}
-			fill(t, st, 10, 10)
+			fill(t, st, 1, 10) // two records could lie in two files
 			expect(t, "seal", s.Seal(ctx), nil)
 			synctest.Wait()
 			if n := len(st.Places()); n != 1 { // and its run index is known from now on

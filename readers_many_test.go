@@ -52,6 +52,18 @@ func (c *crowd) follow(i int, st *aof.Stream) {
 // take returns the counts of a stream and sets them to 0.
 func (c *crowd) take(i int) (woken, got int64) { return c.woken[i].Swap(0), c.got[i].Swap(0) }
 
+// runAtOnce lets n goroutines wait together and end. The runtime keeps 700 bytes of heap for each and uses them for the next ones, so that
+// a measurement behind this call does not depend on how many goroutines earlier tests had.
+func runAtOnce(n int) {
+	end := make(chan struct{})
+	for range n {
+		go func() { <-end }()
+	}
+	synctest.Wait()
+	close(end)
+	synctest.Wait()
+}
+
 // An append wakes the followers of its stream, each once, and nobody else; those that wait take little memory, also
 // when they have read a lot before.
 func TestAnAppendWakesTheFollowersOfItsStreamOnly(t *testing.T) {
@@ -64,7 +76,7 @@ func TestAnAppendWakesTheFollowersOfItsStreamOnly(t *testing.T) {
 			streams[i] = create(t, s, streamName(i))
 		}
 		inParallel(len(streams), func(i int) { fill(t, streams[i], 20, 1000) })
-		synctest.Wait()
+		runAtOnce(2 * n)
 		before := heap()
 		c := &crowd{t: t, woken: make([]atomic.Int64, n+1), got: make([]atomic.Int64, n+1)}
 		for i := range n {

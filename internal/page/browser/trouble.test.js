@@ -30,7 +30,7 @@ test('a full store is told, and how to make room', async () => {
   await server.stop();
   await server.again(); // and nobody appends
   const again = await open(server, 'now');
-  await again.getByText('there is no room for the next one').waitFor();
+  await again.getByText(/Appends .*fail: .*budget|there is no room for the next one/).first().waitFor();
   await close(again);
 });
 
@@ -54,7 +54,7 @@ test('a bucket that is away is told, with its reason', async () => {
   await server.stop();
   renameSync(bucket, `${bucket}.away`);
   await server.again(); // with nothing to upload
-  const page = await finds(server, 'The bucket is not there', /aof probe/);
+  const page = await finds(server, 'The bucket is not there', /aof upload --adopt/);
   await page.getByText('The bucket should have 1 pack').waitFor();
   assert.notEqual(await page.locator('.why').first().textContent(), '');
   renameSync(`${bucket}.away`, bucket);
