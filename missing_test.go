@@ -191,6 +191,27 @@ func TestAVerificationNamesWhatIsMissingAndNothingElse(t *testing.T) {
 	}
 }
 
+// Damage that was given up in a later life does not come back when its records are trimmed.
+func TestDamageThatWasGivenUpStaysOverBehindATrim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, _ := harmedStore(t, func(d *aoftest.Disk, f aof.FileInfo) {
+			d.FlipBit(f.Path, 8*(int64(strings.Index(string(d.Read(f.Path)), "record 7."))-20))
+		})
+		s := d.Open(aoftest.Small())
+		fill(t, stream(t, s, "a"), 1, 1)
+		synctest.Wait()
+		expect(t, "close", s.Close(), nil)
+		s = d.Open(hotOnly()) // this life does not read the file before the records are given up
+		m := s.Missing()[0]
+		expect(t, "give up", s.GiveUp(ctx, s.Missing()), nil)
+		expect(t, "trim", stream(t, s, m.Stream).TrimBefore(ctx, m.Last+1), nil)
+		synctest.Wait()
+		if rep, err := s.Verify(ctx, aof.VerifyOptions{}); err != nil || len(rep.Damage) > 0 || has(s, m.File) {
+			t.Errorf("%+v, %v; the damaged file stays: %v", rep, err, has(s, m.File))
+		}
+	})
+}
+
 // Damage to the records of a deleted stream is nobody's, although the file that has them stays.
 func TestAVerificationSaysNothingOfDeletedStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -156,6 +156,7 @@ func newMover(c *core, b *mover.Bucket) *mover.Mover {
 func (c *Coordinator) Start() {
 	c.retention.Begin()
 	c.cfg.Ledger.Read(func(cat *catalog.Catalog) { c.dues.begin(cat, c.mover.Bucket != nil); c.mover.Evictor.Begin(cat) })
+	c.noteHarmed()
 	for i := range workers {
 		c.workers.Go(func() { c.work(&workers[i]) })
 	}

@@ -177,6 +177,24 @@ func (c *Coordinator) Harmed(file uint64) {
 	}
 }
 
+// noteHarmed notes the hot files in which earlier lives have missed records. Once these records are trimmed, the catalog does not say any more that
+// the file is damaged.
+func (c *Coordinator) noteHarmed() {
+	c.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+		if !cat.Lacking() {
+			return
+		}
+		open, givenUp := cat.Missing()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for _, r := range append(open, givenUp...) {
+			if file := cat.KeptFor(r); file != 0 {
+				c.mu.harmed[file] = true
+			}
+		}
+	})
+}
+
 // Leaves reports whether such a file is about to go, and nothing has kept it from that.
 func (c *Coordinator) Leaves() (due bool) {
 	c.cfg.Ledger.Read(func(cat *catalog.Catalog) { due = c.harmedFile(cat) != 0 })

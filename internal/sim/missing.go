@@ -198,6 +198,11 @@ func (w *wronged) told(ctx context.Context, s *aof.Store, lost []Range, givenUp 
 	if told := rangesOf(s.Missing(), givenUp); !slices.Equal(told, lost) {
 		return violation("missing-told", "%v is missing, and the store says %v", lost, told)
 	}
+	if givenUp && len(lost) == 0 { // all of it was trimmed: Mend waits until the damaged file has gone
+		if _, err := s.Mend(ctx, nil, aof.VerifyOptions{}); err != nil {
+			return violation("mend-failed", "%v", err)
+		}
+	}
 	report, err := s.Verify(ctx, aof.VerifyOptions{Cold: true})
 	if err != nil {
 		return violation("verify-failed", "%v", err)
@@ -208,7 +213,7 @@ func (w *wronged) told(ctx context.Context, s *aof.Store, lost []Range, givenUp 
 			met = append(met, Range{d.Stream, uint64(d.First), uint64(d.Last)})
 		}
 	}
-	if met = joined(met); open && !slices.Equal(met, lost) || givenUp && (len(met) > 0 || len(lost) > 0 && len(report.Damage) > 0) {
+	if met = joined(met); open && !slices.Equal(met, lost) || givenUp && len(report.Damage) > 0 {
 		return violation("verify-told", "%v is missing, and a verification says %+v", lost, report.Damage)
 	}
 	disk := memfs.New(w.rng.Uint64())
