@@ -3,6 +3,7 @@ package coordinator
 import (
 	"time"
 
+	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/pace"
 )
 
@@ -61,12 +62,22 @@ func (c *Coordinator) next(w *worker, seen uint64) Action {
 	held := w.name == byKeeper && c.holdsRoom()
 	s := c.state(w.does, seen)
 	if w.name == byKeeper {
-		clears := Clears(s, everything)
-		c.cfg.Journal.SetClearing(clears, clears && !Clears(s, w.does), seen)
+		c.cfg.Journal.SetRelief(relief(s, w.does), seen)
 		c.noteReclaimed(s, seen, held)
 		_ = c.dates.Save()
 	}
 	return Plan(s, w.does)
+}
+
+// relief is who may give room back in that state, where the keeper does actions of those kinds.
+func relief(s State, keeps set) admit.Relief {
+	switch {
+	case !Clears(s, everything):
+		return admit.Nobody
+	case Clears(s, keeps):
+		return admit.Keeper
+	}
+	return admit.Others
 }
 
 // lookEvery is how often the disk is looked at while somebody waits for it to have

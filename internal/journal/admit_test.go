@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/budget"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/fsys/memfs"
@@ -18,7 +19,7 @@ func TestWhoAsksDuringAnAttemptIsTold(t *testing.T) {
 	if err := w.pump(); !errors.Is(err, fsys.ErrNoSpace) {
 		t.Fatalf("prepare on a full disk: %v", err)
 	}
-	w.j.SetClearing(false, false, w.j.changed.At())
+	w.j.SetRelief(admit.Nobody, w.j.changed.At())
 	var stale *StaleError
 	ask := func() error {
 		_, err := w.j.TryAppend(l, Batch{Records: [][]byte{nil}}, false, nil)
@@ -27,7 +28,7 @@ func TestWhoAsksDuringAnAttemptIsTold(t *testing.T) {
 		}
 		return nil
 	}
-	told := func() bool { return w.j.tries.At() >= stale.Target }
+	told := func() bool { return stale.Mark.At() >= stale.Target }
 	if err := w.j.Prepare(ask); !errors.Is(err, fsys.ErrNoSpace) || told() {
 		t.Errorf("an attempt that was under way fails, %v, and who asked was told: %v", err, told())
 	}
@@ -67,7 +68,7 @@ func TestAFailedAttemptChangesNothing(t *testing.T) {
 func TestNoAppendIsRefusedBeforeSomebodyHasLookedForRoom(t *testing.T) {
 	w := begin(t)
 	l := w.create()
-	w.j.SetClearing(false, false, w.j.changed.At())
+	w.j.SetRelief(admit.Nobody, w.j.changed.At())
 	w.mem.SetFree(0)
 	for attempt := range 2 {
 		if err := w.j.Prepare(nothingBefore); !errors.Is(err, fsys.ErrNoSpace) {
@@ -78,7 +79,7 @@ func TestNoAppendIsRefusedBeforeSomebodyHasLookedForRoom(t *testing.T) {
 		if waits := errors.As(err, &b) && b.Block == Admission; waits != (attempt == 0) || !waits && !errors.Is(err, ErrFull) {
 			t.Errorf("behind %d attempts: %v", attempt+1, err)
 		}
-		w.j.SetClearing(false, false, w.j.changed.At())
+		w.j.SetRelief(admit.Nobody, w.j.changed.At())
 	}
 }
 
@@ -90,7 +91,7 @@ func TestNoAppendIsRefusedWhereASmallerFileHasRoom(t *testing.T) {
 	if err := w.pump(); !errors.Is(err, fsys.ErrNoSpace) {
 		t.Fatalf("prepare a large file: %v", err)
 	}
-	w.j.SetClearing(false, false, w.j.changed.At())
+	w.j.SetRelief(admit.Nobody, w.j.changed.At())
 	var b *BlockError
 	if _, err := w.j.TryAppend(l, Batch{Records: [][]byte{nil}}, false, nil); !errors.As(err, &b) || b.Block != Admission {
 		t.Errorf("an append that waits for another attempt: %v", err)
@@ -102,7 +103,7 @@ func TestNoAppendIsRefusedWhereASmallerFileHasRoom(t *testing.T) {
 func TestTheShortWayToRoomRefusesWhatTheLongOneDoes(t *testing.T) {
 	const n = 100
 	for what, change := range map[string]func(j *Journal, l *Lane){
-		"no file yet":          func(j *Journal, _ *Lane) { j.mu.active = false },
+		"no file yet":          func(j *Journal, _ *Lane) { j.gate = admit.New(admit.Config{Changed: &j.changed}) },
 		"closing":              func(j *Journal, _ *Lane) { j.mu.closing = true },
 		"read-only":            func(j *Journal, _ *Lane) { j.mu.fatal = ErrReadOnly },
 		"a deleted stream":     func(_ *Journal, l *Lane) { l.gone = true },
@@ -114,7 +115,8 @@ func TestTheShortWayToRoomRefusesWhatTheLongOneDoes(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			j := &Journal{cfg: Config{MaxUnflushed: 1 << 20, FileSize: testFileSize}}
-			j.mu.active, j.mu.prepared = true, make([]*File, 2)
+			j.gate, j.mu.prepared = admit.New(admit.Config{Changed: &j.changed}), make([]*File, 2)
+			j.gate.Activated(admit.Outcome{})
 			j.mu.slot.capacity = testFileSize
 			l := newLane(1, 1)
 			if !j.roomyLocked(l, n) || j.admitLocked(l, n, nil) != nil {
@@ -137,7 +139,7 @@ func TestWhoWaitsForOthersAsksForNoAttempt(t *testing.T) {
 	if err := w.pump(); !errors.Is(err, fsys.ErrNoSpace) {
 		t.Fatalf("prepare on a full disk: %v", err)
 	}
-	w.j.SetClearing(true, true, w.j.changed.At())
+	w.j.SetRelief(admit.Others, w.j.changed.At())
 	var b *BlockError
 	if _, err := w.j.TryAppend(l, Batch{Records: [][]byte{nil}}, false, nil); !errors.As(err, &b) || b.Block != Admission {
 		t.Fatalf("an append while others make room: %v", err)
@@ -145,15 +147,15 @@ func TestWhoWaitsForOthersAsksForNoAttempt(t *testing.T) {
 	if w.j.Wants().Prepare {
 		t.Error("an attempt is made before they have")
 	}
-	w.j.SetClearing(false, false, w.j.changed.At())
-	if err := w.j.Prepare(nothingBefore); !errors.Is(err, fsys.ErrNoSpace) || w.j.tries.At() < b.Target {
-		t.Errorf("they have not, %v, and who waits was told: %v", err, w.j.tries.At() >= b.Target)
+	w.j.SetRelief(admit.Nobody, w.j.changed.At())
+	if err := w.j.Prepare(nothingBefore); !errors.Is(err, fsys.ErrNoSpace) || b.Mark.At() < b.Target {
+		t.Errorf("they have not, %v, and who waits was told: %v", err, b.Mark.At() >= b.Target)
 	}
-	w.j.SetClearing(true, true, w.j.changed.At())
+	w.j.SetRelief(admit.Others, w.j.changed.At())
 	if _, err := w.j.TryAppend(l, Batch{Records: [][]byte{nil}}, false, nil); !errors.As(err, &b) {
 		t.Fatalf("an append while others make room again: %v", err)
 	}
-	w.j.SetClearing(false, false, w.j.changed.At())
+	w.j.SetRelief(admit.Nobody, w.j.changed.At())
 	if !w.j.Wants().Prepare {
 		t.Error("they cannot, and nobody makes the attempt after which it is known")
 	}
@@ -185,14 +187,14 @@ func TestWhoWaitedForOthersIsLookedAtAgain(t *testing.T) {
 	if err := w.pump(); !errors.Is(err, fsys.ErrNoSpace) {
 		t.Fatalf("prepare on a full disk: %v", err)
 	}
-	w.j.SetClearing(true, true, w.j.changed.At())
+	w.j.SetRelief(admit.Others, w.j.changed.At())
 	var b *BlockError
 	if _, err := w.j.TryAppend(l, Batch{Records: [][]byte{nil}}, false, nil); !errors.As(err, &b) || b.Block != Admission {
 		t.Fatalf("an append while others make room: %v", err)
 	}
-	w.j.mu.full.wanted = true
+	w.j.gate.Retry()
 	at := w.j.changed.At()
-	if w.j.SetClearing(false, false, at); w.j.changed.At() == at {
+	if w.j.SetRelief(admit.Nobody, at); w.j.changed.At() == at {
 		t.Error("nobody looks at who waits")
 	}
 }
@@ -289,7 +291,7 @@ func TestADecisionWaitsForTheFileOfAnotherOne(t *testing.T) {
 	if err := w.pump(); !errors.Is(err, fsys.ErrNoSpace) {
 		t.Fatalf("prepare beyond the budget: %v", err)
 	}
-	w.j.SetClearing(false, false, w.j.changed.At())
+	w.j.SetRelief(admit.Nobody, w.j.changed.At())
 	decide := func(background bool) (err error) {
 		for err == nil {
 			_, err = w.j.TryDecide([][]byte{make([]byte, 1000)}, background, nil, nil)
@@ -300,14 +302,14 @@ func TestADecisionWaitsForTheFileOfAnotherOne(t *testing.T) {
 	if err := decide(true); !errors.As(err, &b) {
 		t.Fatalf("no file is made for the first: %v", err)
 	}
-	w.j.SetClearing(false, false, w.j.changed.At())
+	w.j.SetRelief(admit.Nobody, w.j.changed.At())
 	if err := w.j.Prepare(func() error {
 		if err := decide(false); !errors.As(err, &b) {
 			t.Errorf("the second, while a file is made: %v", err)
 		}
 		return nil
-	}); err != nil || w.j.tries.At() < b.Target {
-		t.Errorf("a file for decisions: %v; who waits was told: %v", err, w.j.tries.At() >= b.Target)
+	}); err != nil || b.Mark.At() < b.Target {
+		t.Errorf("a file for decisions: %v; who waits was told: %v", err, b.Mark.At() >= b.Target)
 	}
 	if err := w.j.Prepare(nothingBefore); !errors.Is(err, fsys.ErrNoSpace) {
 		t.Errorf("both have their file, and another one was made beyond the budget: %v", err)
@@ -324,14 +326,14 @@ func TestANewStreamWaitsUntilItIsKnownWhetherThereIsRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.j.cfg.Room = room
-	w.j.SetClearing(true, false, w.j.changed.At())
-	for _, clears := range []bool{true, false, false} { // at last nothing makes room, and the next attempt may find some
+	w.j.SetRelief(admit.Keeper, w.j.changed.At())
+	for _, relief := range []admit.Relief{admit.Keeper, admit.Nobody, admit.Nobody} { // at last nothing makes room, and the next attempt may find some
 		var b *BlockError
 		if err := w.j.AdmitStream(0); !errors.As(err, &b) || b.Block != Admission {
 			t.Fatalf("while room is being made: %v", err)
 		}
 		at := w.j.changed.At()
-		w.j.SetClearing(clears, false, at)
+		w.j.SetRelief(relief, at)
 		if b.Mark.At() < b.Target || w.j.changed.At() != at {
 			t.Errorf("told: %v, %d changes", b.Mark.At() >= b.Target, w.j.changed.At()-at)
 		}
@@ -339,7 +341,7 @@ func TestANewStreamWaitsUntilItIsKnownWhetherThereIsRoom(t *testing.T) {
 	if err := w.j.Prepare(nothingBefore); !errors.Is(err, fsys.ErrNoSpace) {
 		t.Fatalf("prepare beyond the budget: %v", err)
 	}
-	w.j.SetClearing(false, false, w.j.changed.At())
+	w.j.SetRelief(admit.Nobody, w.j.changed.At())
 	if err := w.j.AdmitStream(0); !errors.Is(err, ErrFull) {
 		t.Errorf("nothing makes room: %v", err)
 	}
@@ -360,12 +362,20 @@ func TestTheOpenFileYieldsWhereNoFileIsReady(t *testing.T) {
 	w.create()
 	m := &w.j.mu
 	prepared, used := m.prepared, m.slot.used
-	m.prepared, m.slot.used, m.full.room = nil, m.slot.capacity, true
+	m.prepared, m.slot.used = nil, m.slot.capacity
+	w.endAttempt(outcomeOf(fsys.ErrNoSpace, admit.Smallest))
 	if !w.j.OpenYields() {
 		t.Error("it stays, and so does a store that is full")
 	}
-	if m.full.hopeless = true; w.j.OpenYields() {
+	if w.endAttempt(outcomeOf(fsys.ErrNoSpace, admit.ForDecisions)); w.j.OpenYields() {
 		t.Error("it is to be ended without a file to go on in")
 	}
-	m.prepared, m.slot.used, m.full.room, m.full.hopeless = prepared, used, false, false
+	m.prepared, m.slot.used = prepared, used
+}
+
+// endAttempt has an attempt end in that way.
+func (w *world) endAttempt(o admit.Outcome) {
+	w.j.mu.Lock()
+	defer w.j.mu.Unlock()
+	w.j.gate.Done(admit.Plan{}, o, admit.Outcome{})
 }

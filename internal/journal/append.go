@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/ended"
 	"github.com/aof2/aof/internal/segment"
 )
@@ -126,11 +127,11 @@ func (j *Journal) TryDecide(payloads [][]byte, background bool, accepted func(),
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	l := j.mu.lanes[0]
-	if !background && j.mu.tidying && !j.mu.closing && j.mu.fatal == nil {
-		return Ticket{}, j.tidyingLocked()
+	if !background && j.gate.Phase() == admit.Tidying && !j.mu.closing && j.mu.fatal == nil {
+		return Ticket{}, j.gate.NextAttempt(Rollover)
 	}
-	if background && j.mu.full.hopeless && j.stuckLocked(l, n) {
-		return Ticket{}, j.mu.full.err
+	if background && j.gate.Hopeless() && j.stuckLocked(l, n) {
+		return Ticket{}, j.gate.Last().Err
 	}
 	room := n
 	if !background && !j.readyLocked(l) {
@@ -148,8 +149,8 @@ func (j *Journal) TryDecide(payloads [][]byte, background bool, accepted func(),
 	if durable != nil {
 		j.mu.gather.after = append(j.mu.gather.after, durable)
 	}
-	if j.mu.full.room && !background {
-		j.hopeLocked() // it may be a trim
+	if j.gate.Short() && !background {
+		j.gate.Hope() // it may be a trim
 	}
 	if kick {
 		j.kick <- struct{}{}
@@ -179,8 +180,8 @@ func (j *Journal) TryRoll(background bool) (*Ticket, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	l := j.mu.lanes[0]
-	if background && j.mu.full.hopeless && !j.mu.slot.empty() && j.stuckLocked(l, j.mu.slot.capacity) { // it takes another file
-		return nil, j.mu.full.err
+	if background && j.gate.Hopeless() && !j.mu.slot.empty() && j.stuckLocked(l, j.mu.slot.capacity) { // it takes another file
+		return nil, j.gate.Last().Err
 	}
 	if err := j.admitLocked(l, segment.MarkBytes, nil); err != nil {
 		return nil, err
@@ -190,7 +191,7 @@ func (j *Journal) TryRoll(background bool) (*Ticket, error) {
 		return nil, nil // nothing was ever appended
 	case empty: // this slot's first frame ends the file before it
 	case !j.readyLocked(l):
-		return nil, j.noFileLocked(l, nil)
+		return nil, j.gate.NoFile(admit.Decision)
 	default:
 		j.openSlotLocked()
 	}

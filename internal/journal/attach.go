@@ -269,9 +269,7 @@ func (j *Journal) Recycle(id uint64, streams []uint32) error {
 		j.event(Event{Kind: Recycled, File: id})
 	}
 	j.mu.Lock()
-	j.mu.full.err, j.mu.full.room = nil, false // there is room again
-	j.mu.full.large.again()
-	j.hopeLocked()
+	j.gate.Recycled()
 	j.mu.Unlock()
 	return err
 }

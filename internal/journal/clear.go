@@ -48,7 +48,7 @@ func (j *Journal) Clear() (open, more bool, err error) {
 		if err := j.prepareLocked(sizes{wanted: f.Size(), least: f.Size(), spared: f.spared}, true); err != nil {
 			return false, false, err
 		}
-		j.tries.Advance(j.tries.At() + 1) // who found no file meanwhile waits for that
+		j.gate.Replaced() // who found no file meanwhile waits for that
 		return false, true, nil
 	}
 	for _, f := range j.unfinished() {

@@ -209,7 +209,7 @@ func (j *Journal) written(f *File, end int64) {
 		}
 		j.metrics.Seal.Due(before.ID)
 	}
-	j.hopeLocked()
+	j.gate.Hope()
 	j.mu.Unlock()
 	if before != nil {
 		j.event(Event{Kind: Rolled, File: before.ID, Detail: fmt.Sprintf("%d bytes of data, next is file %d", before.End(), f.ID)})
@@ -274,7 +274,7 @@ func (j *Journal) markDueLocked() bool {
 	if !j.lead.unmarked || j.mu.unbound > 0 || j.mu.stopped || j.mu.fatal != nil {
 		return false
 	}
-	if !j.mu.slot.fits(segment.MarkBytes, false) || j.mu.full.err != nil {
+	if !j.mu.slot.fits(segment.MarkBytes, false) || j.gate.Last().Err != nil {
 		return false
 	}
 	j.mu.slot.used += segment.MarkBytes

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/budget"
 	"github.com/aof2/aof/internal/fsys"
-	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
 )
@@ -97,42 +97,22 @@ const (
 	Upgraded    // the store was changed in a format that earlier versions refuse, for the first time
 )
 
-// Block is why an append has to wait.
-type Block uint8
-
-// The reasons.
-const (
-	Rollover  Block = iota + 1 // no prepared file
-	Flush                      // as much as allowed is accepted and not durable
-	Admission                  // budget or disk have no room for another file
+// The answers of admission.
+type (
+	// Block is why an append has to wait.
+	Block = admit.Block
+	// BlockError refuses an append that had no effect, and says what to wait for.
+	BlockError = admit.BlockError
+	// StaleError refuses an append because the last attempt to prepare a file failed.
+	StaleError = admit.StaleError
 )
 
-// BlockError refuses an append that had no effect: trying again is worthwhile
-// once Mark has reached Target.
-type BlockError struct {
-	Block  Block
-	Mark   *mark.Mark
-	Target uint64
-}
-
-func (e *BlockError) Error() string { return "journal: " + blocks[e.Block] }
-
-// blocks say what is waited for. It may stand in a log, as the reason why nothing is uploaded for now.
-var blocks = [...]string{"nothing is waited for", "the next hot file is not ready yet", "waits until what was accepted is on the disk", "waits for room for another hot file"}
-
-// StaleError refuses an append because the last attempt to prepare a file failed.
-// Another attempt has been asked for; it has been made once Mark has reached
-// Target, so a caller who can wait tries once more then.
-type StaleError struct {
-	Err    error
-	Mark   *mark.Mark
-	Target uint64
-}
-
-func (e *StaleError) Error() string { return e.Err.Error() }
-
-// Unwrap is why the attempt failed.
-func (e *StaleError) Unwrap() error { return e.Err }
+// The reasons to wait.
+const (
+	Rollover  = admit.Rollover
+	Flush     = admit.Flush
+	Admission = admit.Admission
+)
 
 var (
 	// ErrClosed says that the journal has been closed.

@@ -256,7 +256,7 @@ func (j *Journal) NextFile() uint64 {
 func (j *Journal) recordEnd() error {
 	f := j.lead.file
 	j.mu.Lock()
-	skip := !j.mu.active || j.mu.fatal != nil || f == nil || f.poisoned
+	skip := !j.activeLocked() || j.mu.fatal != nil || f == nil || f.poisoned
 	j.mu.Unlock()
 	if skip || f == j.files.tail && !j.files.goesOn {
 		return nil // behind the end of a file that was cut there may be anything

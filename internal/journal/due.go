@@ -7,7 +7,7 @@ import (
 
 // missingLocked is how many files should stand ready behind the open one and do not.
 func (j *Journal) missingLocked() int {
-	if !j.mu.active {
+	if !j.activeLocked() {
 		return 0
 	}
 	return max(0, keepReady-(len(j.mu.prepared)-j.mu.unbound))

@@ -18,6 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/read"
@@ -162,7 +163,7 @@ func (w *world) pump() error {
 	case wants.Prepare:
 		return w.j.Prepare(nothingBefore)
 	}
-	w.j.SetClearing(false, false, w.j.changed.At()) // nobody seals or recycles
+	w.j.SetRelief(admit.Nobody, w.j.changed.At()) // nobody seals or recycles
 	return nil
 }
 

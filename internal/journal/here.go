@@ -26,7 +26,7 @@ func (j *Journal) lost() error {
 // nothing.
 func (j *Journal) displaced() error {
 	j.mu.Lock()
-	active := j.mu.active
+	active := j.activeLocked()
 	j.mu.Unlock()
 	if !active || j.lost() == nil {
 		return nil

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/ended"
 	"github.com/aof2/aof/internal/handle"
 	"github.com/aof2/aof/internal/mark"
@@ -33,10 +34,8 @@ type Journal struct {
 	view    bool          // nothing is locked and nothing may be written: files can change underneath
 	changed mark.Mark     // counts up whenever the coordinator may have something to do
 	durable mark.Mark     // the newest round that is durable
-	tries   mark.Mark     // counts attempts to prepare a file, also those that failed
 	beat    mark.Mark     // counts up with every round that ends
 	left    mark.Mark     // counts who was at the head of the line and has left
-	looked  mark.Mark     // counts how often it was looked for those who watch whether room is being made
 	failed  chan struct{} // closed when no more frames are taken for good
 	rested  chan struct{} // closed when nobody leads and nobody will
 	syncs   atomic.Uint64 // counts those of rounds
@@ -48,6 +47,8 @@ type Journal struct {
 	writer  sync.WaitGroup
 	meta    chan struct{} // the token for changing which files there are
 
+	gate *admit.Gate // guarded by mu
+
 	finishing sync.Mutex // held while bytes of the round that is being written change; taken before mu
 
 	mu struct {
@@ -56,8 +57,6 @@ type Journal struct {
 		gather     *round
 		writing    *round // its buf is what the leader has taken; nil between rounds
 		leading    bool   // somebody leads, or has been asked to
-		active     bool   // the first append of this life has been prepared for
-		tidying    bool   // active, but only for what gives room back in the background
 		first      bool   // records are refused with ErrFirst
 		closing    bool   // no more frames are taken
 		stopped    bool   // no more rounds are led
@@ -67,7 +66,7 @@ type Journal struct {
 		spoiled    []*File // were taken and poisoned before anything in them counted: to be removed
 		unsealable bool    // the last seal failed: appends do not wait for the next
 		unbound    int     // slots that are opened and not yet bound to a file
-		full       full
+		refused    int64   // the size of the last append, if it needed another file
 		line       line
 		slot       slot
 
@@ -167,6 +166,7 @@ func newJournal(cfg Config, view bool) *Journal {
 		kick:    make(chan struct{}, 1),
 		meta:    make(chan struct{}, 1),
 	}
+	j.gate = admit.New(admit.Config{Changed: &j.changed, WaitWhenFull: cfg.WaitWhenFull})
 	j.Records = j.newRecords()
 	j.clock.shared = cfg.SharedNow
 	j.clock.read = func() int64 { return j.cfg.Now().UnixMilli() }
@@ -324,6 +324,7 @@ func (j *Journal) Stats() Stats {
 	defer j.mu.Unlock()
 	s := j.mu.stats
 	s.Unflushed, s.Syncs = j.mu.unflushed, j.syncs.Load()
+	s.BlockedRollover, s.BlockedFlush, s.BlockedAdmission = j.gate.Blocked(Rollover), j.gate.Blocked(Flush), j.gate.Blocked(Admission)
 	s.Files = len(j.mu.files) + len(j.mu.prepared)
 	s.Waiting = j.mu.line.waiters.Len()
 	for _, f := range j.mu.files {
@@ -352,7 +353,7 @@ func (j *Journal) Metrics() *Metrics { return &j.metrics }
 func (j *Journal) Nudge() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.hopeLocked()
+	j.gate.Hope()
 }
 
 // Rouse makes the journal ready for decisions as the first append of a life does,
@@ -360,9 +361,7 @@ func (j *Journal) Nudge() {
 func (j *Journal) Rouse() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if !j.mu.active {
-		j.askLocked()
-	}
+	j.gate.Rouse()
 }
 
 // bumpLocked tells the coordinator that something has changed.
@@ -397,10 +396,9 @@ func (j *Journal) refuse(err error) (first bool) {
 		a.Accepted().End() // what they show may be lost: readers have to say so
 	}
 	j.durable.End()
-	j.tries.End()
+	j.gate.End()
 	j.beat.End()
 	j.left.End()
-	j.looked.End()
 	return first
 }
 
@@ -473,10 +471,9 @@ func (j *Journal) rest() (settled bool) {
 // endWaits ends every wait there is; new ones end at once.
 func (j *Journal) endWaits() {
 	j.durable.End()
-	j.tries.End()
+	j.gate.End()
 	j.beat.End()
 	j.left.End()
-	j.looked.End()
 	j.changed.End()
 	j.order.tail.End()
 	j.mu.Lock()

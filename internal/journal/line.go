@@ -34,8 +34,8 @@ func (j *Journal) Join(l *Lane, block Block) *Waiter {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	w.place = j.mu.line.waiters.PushBack(w)
-	j.mu.full.tried = max(0, j.mu.full.tried-1) // from now on it is the line that waits
-	if l.gone {                                 // since it was refused
+	j.gate.Joined()
+	if l.gone { // since it was refused
 		w.callLocked()
 	}
 	j.serveLocked()
@@ -54,6 +54,7 @@ func (w *Waiter) Leave() {
 	defer j.mu.Unlock()
 	j.metrics.waited(w.block).Since(w.since)
 	j.mu.line.waiters.Remove(w.place)
+	j.gate.Left()
 	if j.mu.line.head == w {
 		j.mu.line.head = nil
 		j.serveLocked()
@@ -101,14 +102,5 @@ func (j *Journal) dismissLocked(l *Lane) {
 // behindLocked refuses because somebody was first: for what they wait for, until
 // the line has moved on.
 func (j *Journal) behindLocked() error {
-	block := j.mu.line.head.block
-	switch block {
-	case Flush:
-		j.mu.stats.BlockedFlush++
-	case Admission:
-		j.mu.stats.BlockedAdmission++
-	default:
-		j.mu.stats.BlockedRollover++
-	}
-	return &BlockError{Block: block, Mark: &j.left, Target: j.left.At() + 1}
+	return j.gate.Wait(j.mu.line.head.block, &j.left, j.left.At()+1)
 }

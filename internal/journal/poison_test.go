@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/read"
@@ -357,14 +358,13 @@ func TestRecordsThatNoFileTakesAreInNoCompleteOne(t *testing.T) {
 func TestAnErrorOfTheDiskIsNoWantOfRoom(t *testing.T) {
 	w := begin(t)
 	w.append(w.create(), "a")
-	m := &w.j.mu.full
 	for _, tt := range []struct {
 		err   error
 		waits bool
 	}{{fsys.ErrNoSpace, true}, {memfs.ErrIO, false}} {
-		w.j.endAttempt(attempt{deciding: true}, tt.err, false)
+		w.endAttempt(outcomeOf(tt.err, admit.ForDecisions))
 		w.j.mu.Lock()
-		m.deciding = true // another decision wants a file
+		_ = w.j.gate.NoFile(admit.Decision) // another decision wants a file
 		w.j.mu.Unlock()
 		if got := w.j.Wants().Decides; got == tt.waits {
 			t.Errorf("after %v: the attempt goes first: %v", tt.err, got)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/aof2/aof/internal/admit"
+	"github.com/aof2/aof/internal/budget"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
@@ -32,14 +34,16 @@ func (j *Journal) Wants() Wants {
 	if j.mu.fatal != nil || j.mu.closing {
 		return Wants{}
 	}
-	if !j.mu.active {
-		return Wants{Activate: j.mu.full.wanted}
+	g := j.gate
+	if !j.activeLocked() {
+		return Wants{Activate: g.Asked()}
 	}
-	m := &j.mu.full
-	short := j.missingLocked() > 0 && (m.err == nil || m.wanted) || m.large.wanted > 0
-	mayWait := j.rolledLocked() >= maxRolled && !m.deciding && !j.mu.unsealable
-	hopeless := m.hopeless && m.room // else it was another error, and nothing that gives room back helps
-	return Wants{Active: true, Prepare: short && !mayWait, Decides: m.deciding && !hopeless, Rolling: j.mu.unbound > 0 && j.mu.leading, Tidying: j.mu.tidying}
+	mayWait := j.rolledLocked() >= maxRolled && !g.DecisionWaits() && !j.mu.unsealable
+	hopeless := g.Hopeless() && g.Short() // else it was another error, and nothing that gives room back helps
+	return Wants{
+		Active: true, Prepare: g.WantsFile(j.missingLocked() > 0) && !mayWait, Decides: g.DecisionWaits() && !hopeless,
+		Rolling: j.mu.unbound > 0 && j.mu.leading, Tidying: g.Phase() == admit.Tidying,
+	}
 }
 
 // Beat is what work in the background gives way to appends by.
@@ -85,19 +89,23 @@ func (j *Journal) Activate(tidy func()) error {
 	j.beginAttempt()
 	tight, err := j.activate()
 	if tight && tidy != nil {
-		j.setTidying(true)
+		j.mu.Lock()
+		j.gate.Tidy()
+		j.mu.Unlock()
 		tidy()
-		j.setTidying(false)
 	}
-	j.endAttempt(attempt{deciding: true}, err, true) // a file for decisions is tried, whoever waits
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.gate.Activated(outcomeOf(err, admit.ForDecisions))
+	j.lackLocked()
 	return err
 }
 
-// setTidying says whether only those decisions are accepted that are made in the background.
-func (j *Journal) setTidying(on bool) {
+// beginAttempt notes that a file is about to be prepared, and returns for what.
+func (j *Journal) beginAttempt() admit.Plan {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.mu.tidying, j.mu.active = on, true
+	return j.gate.Begin()
 }
 
 func (j *Journal) activate() (tight bool, err error) {
@@ -154,6 +162,19 @@ func (j *Journal) reopenTail() error {
 	return nil
 }
 
+// outcomeOf is what the gate has to know of an attempt that has met err.
+func outcomeOf(err error, tried admit.Size) admit.Outcome {
+	o := admit.Outcome{Err: prepareError(err), Tried: tried}
+	var over *budget.Error
+	switch {
+	case errors.As(err, &over) && over.Limit > 0, errors.As(err, new(*HeldError)):
+		o.Lack = admit.BudgetRoom
+	case errors.Is(o.Err, ErrFull):
+		o.Lack = admit.DiskRoom
+	}
+	return o
+}
+
 // prepareError is what an append hears when no file could be prepared.
 func prepareError(err error) error {
 	switch {
@@ -182,47 +203,54 @@ func (e *HeldError) Unwrap() []error { return []error{e.Err, fsys.ErrNoSpace} }
 // want of room. Appends that need a file hear what was met until the next attempt. Where a batch waits for a file that is larger than those
 // that stand ready, these make way for it; without room for that one they are made again.
 func (j *Journal) Prepare(before func() error) error {
-	a := j.beginAttempt()
+	p := j.beginAttempt()
+	tried := admit.Smallest
+	var large error
 	err := before()
 	switch {
-	case errors.Is(err, fsys.ErrNoSpace) && a.deciding:
+	case errors.Is(err, fsys.ErrNoSpace) && p.Decision:
 		s := j.sizes(true, true)
 		err = j.prepare(sizes{wanted: s.least, least: s.least, spared: true}, true)
-	case err != nil && a.large > 0:
-		a.err = err
+	case err != nil && p.Large > 0:
+		large = err
 	case err == nil:
-		err = j.prepareFor(&a)
+		if j.sizes(p.Decision, p.Shrinks).least > j.leastNext() {
+			tried = admit.Larger
+		}
+		large, err = j.prepareFor(p)
 	}
-	j.endAttempt(a, err, false)
-	if a.err == err {
+	if p.Decision {
+		tried = admit.ForDecisions
+	}
+	j.mu.Lock()
+	j.gate.Done(p, outcomeOf(err, tried), outcomeOf(large, tried))
+	j.mu.Unlock()
+	if large == err {
 		return err
 	}
-	return errors.Join(err, a.err)
+	return errors.Join(err, large)
 }
 
-// prepareFor makes the file that an attempt is made for.
-func (j *Journal) prepareFor(a *attempt) error {
-	a.larger = j.sizes(a.deciding, a.shrinks).least > j.leastNext()
-	if a.large > 0 {
-		if err := j.passOver(a.large); err != nil {
-			return err
+// prepareFor makes the file that an attempt is made for. If a large one fails, it makes one of the usual size.
+func (j *Journal) prepareFor(p admit.Plan) (large, err error) {
+	if p.Large > 0 {
+		j.passOver(p.Large)
+		s := j.sizes(false, p.Shrinks)
+		if large = j.prepare(sizes{wanted: max(s.wanted, p.Large), least: max(s.least, p.Large)}, false); large == nil {
+			large = j.kept(s) // then it is for decisions only
 		}
-		s := j.sizes(false, a.shrinks)
-		if a.err = j.prepare(sizes{wanted: max(s.wanted, a.large), least: max(s.least, a.large)}, false); a.err == nil {
-			a.err = j.kept(s) // then it is for decisions only
-		}
-		if a.err == nil {
-			return nil
+		if large == nil {
+			return nil, nil
 		}
 	}
-	return j.prepare(j.sizes(a.deciding, a.shrinks), a.deciding)
+	return large, j.prepare(j.sizes(p.Decision, p.Shrinks), p.Decision)
 }
 
 // Roomier tells that there may be room for appends again.
 func (j *Journal) Roomier() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.roomierLocked()
+	j.gate.Roomier()
 }
 
 // RolledBytes is how much lies in complete files that wait to be sealed.
@@ -239,7 +267,7 @@ func (j *Journal) RolledBytes() (bytes int64) {
 
 // passOver frees the files that stand ready if the next one is smaller than size: files are taken in the order in which they
 // were made, so none that is made now comes before them.
-func (j *Journal) passOver(size int64) error {
+func (j *Journal) passOver(size int64) {
 	j.holdMeta()
 	defer j.releaseMeta()
 	j.mu.Lock()
@@ -251,7 +279,6 @@ func (j *Journal) passOver(size int64) error {
 	}
 	j.mu.Unlock()
 	j.files.free = append(j.files.free, small...)
-	return nil
 }
 
 // prepare makes a file ready.
@@ -268,7 +295,7 @@ func (j *Journal) FileSize() int64 { return j.cfg.FileSize }
 // and budget or disk have no room for a new one.
 func (j *Journal) Pressed() bool {
 	j.mu.Lock()
-	short := j.mu.full.room || j.mu.full.large.err != nil
+	short := j.gate.Short() || j.gate.LacksLarge() > 0
 	j.mu.Unlock()
 	if short || j.cfg.Room == nil {
 		return short

@@ -3,6 +3,7 @@ package journal
 import (
 	"fmt"
 
+	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/budget"
 	"github.com/aof2/aof/internal/read"
 )
@@ -94,21 +95,15 @@ func (j *Journal) AdmitStream(more int64) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	switch {
-	case err == nil, !j.mu.active, j.mu.tidying, j.mu.closing, j.mu.fatal != nil: // TryDecide says the rest
+	case err == nil, j.gate.Phase() != admit.Active, j.mu.closing, j.mu.fatal != nil: // TryDecide says the rest
 		return nil
 	case more == 0 && len(j.mu.prepared)-j.mu.unbound > 1: // nothing more is needed, and appends have a file that stands ready
 		return nil
-	case j.mu.full.clearing, j.mu.full.err == nil && j.missingLocked() > 0: // whether more can be made is known behind the next attempt
-		j.mu.stats.BlockedAdmission++
-		return j.watchLocked()
+	case j.gate.Relieved(), j.gate.State() == admit.HasRoom && j.missingLocked() > 0: // whether more can be made is known behind the next attempt
+		looked, next := j.gate.NextLook()
+		return j.gate.Wait(Admission, looked, next)
 	}
 	return fmt.Errorf("%w, nor for what is known of another stream: %w: trim or delete streams, or raise HotBudget", ErrFull, err)
-}
-
-// watchLocked has those told who were refused room when it has been looked again for what may give some back.
-func (j *Journal) watchLocked() *BlockError {
-	j.mu.full.watched = true
-	return &BlockError{Block: Admission, Mark: &j.looked, Target: j.looked.At() + 1}
 }
 
 // Clearing is for whoever was refused room, of the journal or of packs. It is nil if nothing is at work, or about to be, that may give some
@@ -116,11 +111,11 @@ func (j *Journal) watchLocked() *BlockError {
 func (j *Journal) Clearing() <-chan struct{} {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if !j.mu.full.clearing {
+	if !j.gate.Relieved() {
 		return nil
 	}
-	b := j.watchLocked()
-	return b.Mark.Reached(b.Target)
+	looked, next := j.gate.NextLook()
+	return looked.Reached(next)
 }
 
 // leastNext is the size of the smallest further file that appends get.

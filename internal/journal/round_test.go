@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/segment"
@@ -245,7 +246,7 @@ func TestRefusalsHaveNoEffect(t *testing.T) {
 	if err := w.pump(); !errors.Is(err, fsys.ErrNoSpace) {
 		t.Fatalf("prepare on a full disk: %v", err)
 	}
-	w.j.SetClearing(false, false, w.j.changed.At())
+	w.j.SetRelief(admit.Nobody, w.j.changed.At())
 	_, err = w.j.TryAppend(l, Batch{Records: [][]byte{make([]byte, 8000)}}, false, nil)
 	check("a full disk", err, ErrFull)
 	var stale *StaleError

@@ -164,7 +164,7 @@ func (j *Journal) SealDecided(s Seal) {
 			lanes = append(lanes, l)
 		}
 	}
-	j.roomierLocked()
+	j.gate.Roomier()
 	j.mu.Unlock()
 	for _, l := range lanes {
 		l.Sealed(s.File.File)

@@ -63,7 +63,7 @@ var importTable = map[string]row{
 	},
 	"internal/coordinator": {
 		code: []string{
-			"internal/mover", "internal/join", "internal/pace", "internal/locator", "internal/retain", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys",
+			"internal/admit", "internal/mover", "internal/join", "internal/pace", "internal/locator", "internal/retain", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys",
 			"internal/home", "internal/note", "internal/past", "internal/packs", "internal/sliced", "internal/tier/warm", "internal/tier/cold", "object", "internal/ended",
 		},
 		tests: []string{"object/objecttest"},
@@ -95,7 +95,8 @@ var importTable = map[string]row{
 	"internal/packs":   {code: []string{"internal/seekable", "internal/segment", "internal/ended"}, tests: []string{"internal/seekable/seekabletest"}},
 	"internal/sliced":  {code: []string{"internal/packs"}},
 	"internal/lone":    {code: []string{"internal/packs", "internal/sliced", "internal/seekable", "internal/segment", "internal/ended"}},
-	"internal/journal": {code: []string{"internal/read", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/handle", "internal/ended"}},
+	"internal/admit":   {code: []string{"internal/mark"}},
+	"internal/journal": {code: []string{"internal/admit", "internal/read", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/handle", "internal/ended"}},
 	"internal/read":    {code: []string{"internal/account", "internal/segment", "internal/mark", "internal/fsys", "internal/handle", "internal/ended"}},
 	"internal/handle":  {code: []string{"internal/fsys"}},
 	"internal/home":    {code: []string{"internal/fsys", "internal/note"}},
