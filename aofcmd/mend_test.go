@@ -116,7 +116,7 @@ func (c *cli) harmPack(dir string) string {
 func TestMendSaysFirstWhatIsMissing(t *testing.T) {
 	c, _, records := annAndBob(t)
 	backup := c.backedUp()
-	c.okPipe("more\n", "append", "bob")
+	c.okPipe("more\n", "append", "bob", "--hot-only") // or a pack may have the record
 	c.harm(strings.Fields(records)[99])
 	for _, args := range [][]string{{"mend"}, {"mend", backup, "--dry-run"}, {"mend"}} {
 		r := c.run(args...)
@@ -164,7 +164,7 @@ func TestMendWaitsForTheBucket(t *testing.T) {
 func TestForgetNamesWhatItGivesUp(t *testing.T) {
 	c, _, records := annAndBob(t)
 	backup := c.backedUp()
-	c.okPipe("more\n", "append", "bob")
+	c.okPipe("more\n", "append", "bob", "--hot-only") // or a pack may have the record
 	c.harm(strings.Fields(records)[99])
 	c.fails(exitDamage, nil, "upload")
 	c.wantText(c.ok2("forget", "ann", "--dry-run"), "would be given up", "bob: record 100 is missing")
