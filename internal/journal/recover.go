@@ -106,6 +106,8 @@ func (r *Recovery) run(ctx context.Context) error {
 	if err := r.follow(); err != nil {
 		return err
 	}
+	searches, wait := r.searchAhead()
+	defer wait()
 	for i, c := range r.chain {
 		if ctx.Err() != nil {
 			return ended.Error(ctx)
@@ -114,7 +116,8 @@ func (r *Recovery) run(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", c.file.Name(), err)
 		}
 	}
-	if err := r.finish(); err != nil {
+	wait()
+	if err := r.finish(searches); err != nil {
 		return err
 	}
 	r.nameTail()
@@ -322,7 +325,7 @@ func (r *Recovery) missing(id uint64) {
 }
 
 // finish says where the journal ends and what becomes of files outside the chain.
-func (r *Recovery) finish() error {
+func (r *Recovery) finish(searches map[uint64]search) error {
 	if r.decided >= r.nextSeq {
 		r.lost(r.decided)
 	}
@@ -340,11 +343,8 @@ func (r *Recovery) finish() error {
 	if r.found.Clean && (r.j.files.tail == nil || r.j.files.tail.ID != r.j.files.current.CleanFile) {
 		r.unclean()
 	}
-	for _, c := range r.list.sorted() {
-		if r.known[c.file.ID] || c.file.ID < r.start.File || c.footer != nil {
-			continue
-		}
-		if err := r.leftover(c); err != nil {
+	for _, c := range r.leftovers() {
+		if err := r.leftover(c, searches[c.file.ID]); err != nil {
 			return err
 		}
 	}
@@ -375,60 +375,6 @@ func (r *Recovery) older() {
 	if n := len(r.chain); n > 0 && r.sink.Sealed(r.chain[n-1].file.ID) { // which is decided in the next file
 		r.readOnly(fmt.Sprintf("the journal ends in %s, which was complete: it is from an older copy than the snapshots, or the next file is missing", r.chain[n-1].file.Name()))
 	}
-}
-
-// leftover is a file that was prepared and not taken, or given up before anything
-// in it was acknowledged. If a frame in it says otherwise, the journal has lost
-// its thread, and takes no appends.
-func (r *Recovery) leftover(c *candidate) error {
-	f := c.file
-	whole := c.header.Capacity <= r.j.cfg.FileSize && f.Size() == c.header.Capacity
-	if r.found.Clean && !c.rolls && whole && r.j.files.current.names(f.ID) {
-		r.j.mu.prepared = append(r.j.mu.prepared, f)
-		r.step("%s was prepared by the last life and is used as it is", f.Name())
-		return nil
-	}
-	if f.Size() < c.header.Capacity {
-		r.add(read.Damage{File: f.Name(), Offset: f.Size(), Length: c.header.Capacity - f.Size(), Problem: "the file is too short"})
-		r.readOnly(f.Name() + " is shorter than it was when it was made")
-		return f.CloseHandle()
-	}
-	off, err := r.acknowledged(f)
-	if err = errors.Join(err, f.CloseHandle()); err != nil {
-		return err
-	}
-	if off > 0 {
-		r.add(read.Damage{File: f.Name(), Offset: off, Problem: "acknowledged frames in a file whose beginning does not verify"})
-		r.readOnly(f.Name() + " holds acknowledged frames and its beginning does not verify")
-		return nil
-	}
-	if r.j.view && r.j.files.current.names(f.ID) { // that it goes is damage, whatever the next life makes of it
-		r.j.mu.prepared = append(r.j.mu.prepared, f)
-		return nil
-	}
-	r.step("%s was prepared and not taken, or given up: it is free", f.Name())
-	r.j.files.free = append(r.j.files.free, f)
-	return nil
-}
-
-// acknowledged looks for a frame that says that frames before it in this file were
-// acknowledged, and returns where it is, 0 when there is none.
-func (r *Recovery) acknowledged(f *File) (off int64, err error) {
-	to, err := r.writtenBefore(f, f.Size())
-	if err != nil {
-		return 0, err
-	}
-	w := segment.NewWalker(f, f.Nonce, segment.HeaderBytes, to, segment.WalkerOptions{Window: scanWindow})
-	for w.Next() || w.Resync() {
-		if fr := w.Frame(); fr.Watermark > segment.HeaderBytes {
-			return fr.Offset, nil
-		}
-	}
-	var invalid *segment.InvalidError
-	if err := w.Err(); err != nil && !errors.As(err, &invalid) {
-		return 0, err
-	}
-	return 0, nil
 }
 
 // step notes a turn that recovery took.
