@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"strconv"
 	"strings"
 	"time"
 
@@ -32,11 +33,21 @@ var cursorTable = crc32.MakeTable(crc32.Castagnoli)
 
 // String returns the cursor as one word of printable ASCII, which ParseCursor reads.
 func (c Cursor) String() string {
-	s := fmt.Sprintf("%016x-%d-%d", c.Stream, c.Epoch, c.Seq)
+	b := appendHex(make([]byte, 0, 96), c.Stream, 16) // a server makes one for each record, and fmt takes five times as long
+	b = strconv.AppendUint(append(b, '-'), c.Epoch, 10)
+	b = strconv.AppendUint(append(b, '-'), uint64(c.Seq), 10)
 	if c.Digest != 0 {
-		s += fmt.Sprintf("-%016x", c.Digest)
+		b = appendHex(append(b, '-'), c.Digest, 16)
 	}
-	return fmt.Sprintf("%s-%08x", s, crc32.Checksum([]byte(s), cursorTable))
+	return string(appendHex(append(b, '-'), uint64(crc32.Checksum(b, cursorTable)), 8))
+}
+
+// appendHex appends the lowest hexadecimal digits of n.
+func appendHex(b []byte, n uint64, digits int) []byte {
+	for shift := 4 * (digits - 1); shift >= 0; shift -= 4 {
+		b = append(b, "0123456789abcdef"[n>>shift&15])
+	}
+	return b
 }
 
 // ParseCursor reads what String returned. Anything else is ErrInvalid.

@@ -284,7 +284,7 @@ func (r *Reader) step(rec *Record) error {
 
 // record makes out the record as it is returned.
 func (r *Reader) record(out *Record, rec *segment.Record) error {
-	out.Seq, out.Time, out.Data = Seq(rec.Seq), time.UnixMilli(rec.TimeMs), rec.Payload
+	out.Seq, out.Time, out.EventTime, out.Data = Seq(rec.Seq), time.UnixMilli(rec.TimeMs), time.Time{}, rec.Payload
 	if len(rec.Attrs) > 0 {
 		t, err := segment.DecodeTime(rec.Attrs)
 		if err != nil {
@@ -337,20 +337,27 @@ func (r *Reader) TryNext() (rec Record, err error) {
 // record, until ctx ends or the store closes. What was being fetched when ctx ended is there for the next call. After the
 // end that ReaderOptions set it returns io.EOF.
 func (r *Reader) Next(ctx context.Context) (rec Record, err error) {
+	err = r.nextInto(ctx, &rec)
+	return rec, err
+}
+
+// nextInto is Next for a loop, which keeps one Record: to copy that costs as much as to verify a small record. An error leaves no part of a record in rec.
+func (r *Reader) nextInto(ctx context.Context, rec *Record) error {
 	if ctx.Err() != nil {
-		return Record{}, ended.Error(ctx)
+		return ended.Error(ctx)
 	}
 	if r.fetch != nil {
 		if err := r.takeFetch(ctx); err != nil {
-			return Record{}, err
+			return err
 		}
 	}
 	for {
-		if err = r.step(&rec); err == nil {
-			return rec, nil
+		err := r.step(rec)
+		if err == nil {
+			return nil
 		}
 		if err = r.await(ctx, err); err != nil {
-			return Record{}, err
+			return err
 		}
 	}
 }

@@ -82,17 +82,19 @@ func (r Record) Clone() Record {
 // All yields the records that Next would return. It stops at the end that ReaderOptions set, and after yielding an error.
 //
 // Each record is valid until the loop asks for the next one. To keep it, use Record.Clone, or Stream.Read instead of a Reader.
-func (r *Reader) All(ctx context.Context) iter.Seq2[Record, error] { return each(ctx, r.Next) }
-
-// each yields what next returns, until that is io.EOF, and after an error.
-func each[R any](ctx context.Context, next func(context.Context) (R, error)) iter.Seq2[R, error] {
-	return func(yield func(R, error) bool) {
+func (r *Reader) All(ctx context.Context) iter.Seq2[Record, error] {
+	return func(yield func(Record, error) bool) {
+		var rec Record
 		for {
-			rec, err := next(ctx)
-			if errors.Is(err, io.EOF) {
+			switch err := r.nextInto(ctx, &rec); {
+			case err == nil:
+				if !yield(rec, nil) {
+					return
+				}
+			case errors.Is(err, io.EOF):
 				return
-			}
-			if !yield(rec, err) || err != nil {
+			default:
+				yield(Record{}, err)
 				return
 			}
 		}

@@ -196,7 +196,13 @@ func (r *StoreReader) Next(ctx context.Context) (StreamRecord, error) {
 // All yields the records that Next would return. It stops at the end that the options set, and after yielding an error. Each record is valid until
 // the loop asks for the next one: [Store.Read] copies them.
 func (r *StoreReader) All(ctx context.Context) iter.Seq2[StreamRecord, error] {
-	return each(ctx, r.Next)
+	return func(yield func(StreamRecord, error) bool) {
+		for {
+			if rec, err := r.Next(ctx); errors.Is(err, io.EOF) || !yield(rec, err) || err != nil {
+				return
+			}
+		}
+	}
 }
 
 // next returns the next record. read gives that of a stream.
