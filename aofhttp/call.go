@@ -157,21 +157,24 @@ func (c *call) send(status int, contentType string, body []byte) error {
 	case len(body) < 4<<10: // it does not wait for the client
 		_, _ = c.w.Write(body)
 	default:
-		_, _ = delivery{c}.Write(body)
+		_, _ = delivery{c, chunkBytes}.Write(body)
 	}
 	return nil
 }
 
 // delivery writes to the client piece by piece, and gives it some time to take each: a large answer may take long, and a client that takes nothing
 // may not.
-type delivery struct{ c *call }
+type delivery struct {
+	c     *call
+	piece int
+}
 
 // Write implements io.Writer.
 func (d delivery) Write(b []byte) (n int, err error) {
 	for err == nil && n < len(b) {
 		var wrote int
 		d.c.writeBy(time.Now().Add(quiet))
-		wrote, err = d.c.w.Write(b[n:min(len(b), n+chunkBytes)])
+		wrote, err = d.c.w.Write(b[n:min(len(b), n+d.piece)])
 		n += wrote
 	}
 	return n, err

@@ -16,6 +16,8 @@ import (
 const (
 	heartbeat  = 3 * askAgain // a live answer sends something at least this often, so that proxies keep it
 	chunkBytes = 32 << 10     // of an answer without a length are written at once
+	wideBytes  = 256 << 10    // and so many to a client that takes them quickly, if there is memory for them
+	quickWrite = 50 * time.Millisecond
 )
 
 // live takes a place for a request that waits for records. It is refused if there is none, or while the server ends.
@@ -55,6 +57,7 @@ type flow struct {
 	c     *call
 	at    spot
 	ended bool
+	wide  bool            // it gathers wideBytes, and holds memory for them
 	ticks int             // while it waited
 	stop  <-chan struct{} // closed when it has to end; nil lets it come to its own end
 	seat  *seat           // that it has; nil if it waits for no record to come
@@ -78,18 +81,36 @@ func (f *flow) write() error {
 	if len(f.data) == 0 {
 		return nil
 	}
-	err := f.writeTo(delivery{f.c})
+	err := f.writeTo(delivery{f.c, f.gathers()})
 	f.data, f.large = f.data[:0], nil
 	return err
+}
+
+// gathers is how many bytes are written at once.
+func (f *flow) gathers() int {
+	if f.wide {
+		return wideBytes
+	}
+	return chunkBytes
+}
+
+// setWide takes the memory for a wide buffer, if the caller can spare it, or gives it back. The buffer is empty.
+func (f *flow) setWide(wide bool) {
+	switch {
+	case wide && !f.wide:
+		f.wide = f.c.answers.holdSpare(wideBytes)
+	case !wide && f.wide:
+		f.wide, f.data = false, nil
+		f.c.answers.give(wideBytes)
+	}
 }
 
 func (f *flow) flush() error {
 	if err := f.write(); err != nil {
 		return err
 	}
-	if cap(f.data) > 0 {
-		f.data = nil // whoever waits holds no buffer
-	}
+	f.setWide(false)
+	f.data = nil // whoever waits holds no buffer
 	err := http.NewResponseController(f.c.w).Flush()
 	if f.stop == nil && errors.Is(err, http.ErrNotSupported) {
 		return nil // it comes to an end, and can be sent then
@@ -107,15 +128,20 @@ func (f *flow) add(rec *aof.Record, behind spot) (more bool, err error) {
 	if large {
 		length = besides
 	}
-	if large || len(f.data)+length >= chunkBytes { // something may be sent
+	sends := large || len(f.data)+2*length > f.gathers() // another record of that length would not fit
+	if sends {
 		if err := f.c.due(); err != nil {
 			return false, err
 		}
 	}
 	f.at = behind
-	f.data = slices.Grow(f.data, max(length, chunkBytes-len(f.data)))
-	if f.print(rec, &f.at, 0, large); len(f.data) >= chunkBytes || large {
+	if len(f.data) == 0 {
+		f.data = slices.Grow(f.data, f.gathers())
+	}
+	if f.print(rec, &f.at, 0, large); sends {
+		begin := time.Now()
 		err = f.write()
+		f.setWide(!large && time.Since(begin) < quickWrite)
 	}
 	return f.limit == 0 || f.records < f.limit, err
 }

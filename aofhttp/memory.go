@@ -153,6 +153,18 @@ func (h *holding) isScarce() bool {
 	return h.share.held[forAnswers] > h.of.whole/8
 }
 
+// holdSpare takes memory that the request can do without, if the caller then has a quarter of its share at most, and half of all is free.
+func (h *holding) holdSpare(bytes int64) bool {
+	a := h.of
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	spare := !h.ended && h.share.held[forAnswers]+bytes <= a.whole/16 && a.held[forBodies]+a.held[forAnswers]+bytes <= a.whole/2
+	if spare {
+		h.addLocked(bytes)
+	}
+	return spare
+}
+
 func (h *holding) state() (taken int64, frees uint64) {
 	h.of.mu.Lock()
 	defer h.of.mu.Unlock()

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -90,12 +91,40 @@ func TestWhatIsReadCounts(t *testing.T) {
 // discarded is an answer of which only the length is kept.
 type discarded struct {
 	*httptest.ResponseRecorder
-	bytes int
+	bytes, writes int
 }
 
 func (d *discarded) Write(b []byte) (int, error) {
 	d.bytes += len(b)
+	d.writes++
 	return len(b), nil
+}
+
+// A client that takes a long answer quickly gets it in few writes, unless its caller has no memory for that.
+func TestALongAnswerIsSentInLargePieces(t *testing.T) {
+	const size = 2 << 20
+	for memory, want := range map[int64][2]int{64 << 20: {8, 10}, 1 << 19: {64, 80}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := aoftest.Memory(t, &aof.Options{HotFileSize: 4 * size})
+			st, err := s.CreateStream(t.Context(), "n", nil)
+			if err == nil {
+				_, err = st.Append(t.Context(), slices.Repeat([][]byte{make([]byte, 1020)}, size/1024)...)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			h, err := aofhttp.New(s, aofhttp.Options{MaxMemory: memory, Allow: aofhttp.Everybody})
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/streams/n/records?limit=all", nil)
+			r.Header.Set("Accept", "application/vnd.aof.records")
+			w := &discarded{ResponseRecorder: httptest.NewRecorder()}
+			if h.ServeHTTP(w, r); w.bytes != size || w.writes < want[0] || w.writes > want[1] {
+				t.Errorf("with %d bytes of memory: %d bytes in %d writes, want %v", memory, w.bytes, w.writes, want)
+			}
+		})
+	}
 }
 
 // As JSON, a record can be six times as long. That is never in memory.

@@ -220,12 +220,12 @@ func (c *call) sendPage(contentType string, t *text) error {
 		return nil
 	}
 	if !zips {
-		_ = t.writeTo(delivery{c}) // the client may have gone, and can ask for the page again
+		_ = t.writeTo(delivery{c, chunkBytes}) // the client may have gone, and can ask for the page again
 		return nil
 	}
 	z := zippers.Get().(*gzip.Writer)
 	defer zippers.Put(z)
-	if z.Reset(delivery{c}); t.writeTo(z) == nil {
+	if z.Reset(delivery{c, chunkBytes}); t.writeTo(z) == nil {
 		_ = z.Close()
 	}
 	return nil

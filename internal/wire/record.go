@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -132,45 +133,36 @@ func AppendText(dst []byte, text string) []byte { return appendText(dst, text) }
 // that JavaScript takes for the end of a line.
 func appendText[T string | []byte](dst []byte, text T) []byte {
 	const hex = "0123456789abcdef"
-	dst = append(dst, '"')
+	dst = append(slices.Grow(dst, len(text)+2), '"')
 	from := 0
 	for i := 0; i < len(text); i++ {
 		c := text[i]
-		if c >= ' ' && c != '"' && c != '\\' && c != 0xe2 {
-			continue
-		}
-		var escaped string
-		width := 1
-		switch c {
-		case 0xe2:
-			if i+2 >= len(text) || text[i+1] != 0x80 || text[i+2]&^1 != 0xa8 {
-				continue
-			}
-			escaped, width = `\u202`+hex[text[i+2]&15:text[i+2]&15+1], 3
-		case '"':
-			escaped = `\"`
-		case '\\':
-			escaped = `\\`
-		case '\n':
-			escaped = `\n`
-		case '\r':
-			escaped = `\r`
-		case '\t':
-			escaped = `\t`
-		case '\b':
-			escaped = `\b`
-		case '\f':
-			escaped = `\f`
-		default:
-			dst = append(dst, text[from:i]...)
-			dst = append(dst, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
-			from = i + 1
+		escape := escapes[c]
+		if escape == 0 || c == 0xe2 && (i+2 >= len(text) || text[i+1] != 0x80 || text[i+2]&^1 != 0xa8) {
 			continue
 		}
 		dst = append(dst, text[from:i]...)
-		dst = append(dst, escaped...)
-		from, i = i+width, i+width-1
+		switch {
+		case c == 0xe2:
+			i += 2
+			dst = append(dst, '\\', 'u', '2', '0', '2', hex[text[i]&15])
+		case escape == 'u':
+			dst = append(dst, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
+		default:
+			dst = append(dst, '\\', escape)
+		}
+		from = i + 1
 	}
 	dst = append(dst, text[from:]...)
 	return append(dst, '"')
 }
+
+// escapes has the letter behind the backslash for each byte that may need one, and 0 for all others.
+var escapes = func() (letters [256]byte) {
+	for c := range ' ' {
+		letters[c] = 'u'
+	}
+	letters['"'], letters['\\'], letters[0xe2] = '"', '\\', 'u'
+	letters['\b'], letters['\t'], letters['\n'], letters['\f'], letters['\r'] = 'b', 't', 'n', 'f', 'r'
+	return letters
+}()
