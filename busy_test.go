@@ -73,7 +73,7 @@ func load(t *testing.T, s *aof.Store, enough func(aof.Stats) bool) (failed error
 
 func TestPacksAreCutUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := openOn(t, newBusyDisk(0), aof.Options{HotFileSize: 256 << 10})
+		s := openOn(t, newBusyDisk(0), aof.Options{HotFileSize: 256 << 10, HotBudget: 64 << 20}) // 8 MiB may wait for the end of a burst
 		if err := load(t, s, func(st aof.Stats) bool { return st.Sealed >= 100 }); err != nil {
 			t.Fatal(err)
 		}

@@ -211,6 +211,7 @@ func whom(c *catalog.Catalog, name string, id uint32) (live catalog.StreamState,
 
 // forgotten returns when nothing holds what is to be forgotten, or what keeps it from going.
 func (s *Store) forgotten(ctx context.Context, f *coordinator.Forgetting) error {
+	defer s.coordinator.Hurry()()
 	acted, moved := s.coordinator.Acted(), s.coordinator.Moved()
 	act, move := acted.At(), moved.At()
 	s.journal.Nudge() // what has failed before is tried again

@@ -354,6 +354,7 @@ func (s *Store) evicted(ctx context.Context, packs []uint64) error {
 	m := s.coordinator.Mover()
 	acted, moved := s.coordinator.Acted(), m.Moved()
 	act, move := acted.At(), moved.At()
+	defer s.coordinator.Hurry()()
 	s.journal.Rouse()
 	m.Ask()
 	e := m.Evict(packs)

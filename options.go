@@ -57,7 +57,7 @@ type Options struct {
 	//
 	// 0 means that only the disk limits the store, which leaves a reserve free: 2 % of the disk (at
 	// most 256 MiB), room for one more pack, and 1 MiB; without a bucket also as much as the largest
-	// pack takes. Then at most 16 hot files are kept that have been cut into packs.
+	// pack takes. Then at most 16 hot files are kept that have been cut into packs, and fewer while appends use them again.
 	//
 	// Without a HotFileSize, hot files suit the budget: a batch may then take up to a third of it. A
 	// budget too small for a store to work, or for one hot file of the given size, is ErrInvalid, and

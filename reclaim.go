@@ -25,6 +25,7 @@ func (s *Store) Reclaim(ctx context.Context) error {
 	if err := s.journal.Err(); err != nil {
 		return s.refusal(err)
 	}
+	defer s.coordinator.Hurry()()
 	acted, reclaimed := s.coordinator.Acted().At(), s.coordinator.Reclaimed()
 	next := s.coordinator.Reclaim()
 	select {

@@ -30,6 +30,7 @@ func (s *Store) Upload(ctx context.Context) error {
 	if err := s.use(ctx); err != nil {
 		return err
 	}
+	defer s.coordinator.Hurry()()
 	s.journal.Rouse()
 	if passed, err := s.uploadSealed(ctx); err != nil {
 		return errors.Join(append(passed, err)...)

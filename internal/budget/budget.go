@@ -25,6 +25,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -203,6 +204,18 @@ func (d *Disk) Wants(n, spare int64) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return n + spare + d.marginLocked(n)
+}
+
+// Left is how many bytes of new files Admit would grant beside spare, and the disk has.
+func (d *Disk) Left(spare int64) int64 {
+	left := int64(math.MaxInt64 / 2)
+	if u, err := d.Usage(); err == nil { // else the attempt to make a file says what is wrong
+		left = u.Free
+	}
+	if d.limit == 0 {
+		return max(0, left-d.Wants(0, spare))
+	}
+	return max(0, min(left, d.limit-d.Used()-d.Wants(0, spare)))
 }
 
 // untouched is what is left alone of a file system of that size.

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/journal"
@@ -52,6 +53,50 @@ func (kp *keeper) makeReady() error {
 		if err := kp.snapshots.Reserve(); err != nil {
 			return err
 		}
+		if !kp.cfg.HotOnly && kp.countBacklog() > 0 {
+			if err := kp.cfg.Journal.YieldToPacks(); err != nil {
+				return err
+			}
+		}
 		return kp.heldBack()
 	})
+}
+
+// brake tells the journal how much room appends have left until the next cut has ended. relieved says that anything is at work that gives some back.
+func (kp *keeper) brake(relieved bool) {
+	j := kp.cfg.Journal
+	if kp.cfg.HotOnly || !relieved || kp.countBacklog() == 0 {
+		kp.further.Store(kp.mostUncut())
+		j.Brake(journal.Headroom{})
+		return
+	}
+	copies := 0
+	kp.cfg.Ledger.Read(func(cat *catalog.Catalog) { copies = cat.PackedCount() })
+	further := min(j.FurtherRoom(copies), max(0, kp.mostUncut()-kp.backlog.Load()-j.FileSize()))
+	kp.further.Store(further)
+	j.Brake(journal.Headroom{Further: further, Speed: float64(kp.speed.Load())})
+}
+
+// slowestCut is the least speed that a cut is taken to have had, in bytes a second. One that took longer has waited for something.
+const slowestCut = 16 << 20
+
+// stopwatch measures how long the cutter takes for a file, from its first attempt on and without the time in which it gave way to appends.
+type stopwatch struct {
+	file    uint64
+	begun   time.Time
+	gaveWay time.Duration // of turns, when it began
+}
+
+// startWatch notes that an attempt to cut a file begins.
+func (ct *cutter) startWatch(file uint64) {
+	if ct.watch.file != file {
+		ct.watch = stopwatch{file, time.Now(), ct.cutting.gaveWay}
+	}
+}
+
+// stopWatch notes that a file of so many bytes was cut.
+func (ct *cutter) stopWatch(bytes int64) {
+	if took := time.Since(ct.watch.begun) - (ct.cutting.gaveWay - ct.watch.gaveWay); took > 0 {
+		ct.speed.Store(max(slowestCut, int64(float64(bytes)/took.Seconds())))
+	}
 }

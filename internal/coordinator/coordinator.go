@@ -157,6 +157,7 @@ func (c *Coordinator) Start() {
 	c.retention.Begin()
 	c.cfg.Ledger.Read(func(cat *catalog.Catalog) { c.dues.begin(cat, c.mover.Bucket != nil); c.mover.Evictor.Begin(cat) })
 	c.noteHarmed()
+	c.cutting.looked, c.joining.looked = time.Now(), time.Now()
 	for i := range workers {
 		c.workers.Go(func() { c.work(&workers[i]) })
 	}

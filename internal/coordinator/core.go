@@ -32,6 +32,9 @@ type core struct {
 	rewrites  atomic.Uint64 // no snapshot on the disk is to be from before this decision
 	asked     atomic.Uint64 // when so many changes were known: behind a plan that knows of fewer, more files may become free
 	backlog   atomic.Int64  // bytes that wait to be cut, as far as was looked
+	further   atomic.Int64  // bytes of files that appends can get before another cut has ended, as far as was looked
+	speed     atomic.Int64  // bytes in a second, of the last cut
+	hurries   atomic.Int64  // callers that wait for cuts and merges
 	largest   largest       // pack, as far as was looked
 
 	mu struct {
@@ -61,6 +64,7 @@ func newCore(cfg Config) *core {
 	co := &core{cfg: cfg, dates: past.Open(cfg.FS, cfg.Retain.Now), stop: make(chan struct{}), ids: make(chan struct{}, 1)}
 	co.mu.uncut, co.mu.recut, co.mu.looked = map[uint64]uncutFile{}, map[uint64]bool{}, map[uint64]bool{}
 	co.mu.harmed, co.mu.others, co.mu.refills = map[uint64]bool{}, map[uint64]bool{}, map[uint64]bool{}
+	co.further.Store(MostUncut)
 	return co
 }
 

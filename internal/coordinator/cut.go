@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/join"
 	"github.com/aof2/aof/internal/journal"
-	"github.com/aof2/aof/internal/pace"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
@@ -18,7 +18,8 @@ import (
 // cutter cuts sealed files into packs.
 type cutter struct {
 	*core
-	cutting  pace.Pacer
+	cutting  turns
+	watch    stopwatch
 	cutShort uint64 // the hot file whose pack has run out of room, 0 for none
 }
 
@@ -31,6 +32,10 @@ func (ct *cutter) cut(file uint64) error {
 	if f == nil {
 		return nil
 	}
+	ct.cutting.since = f.FullAt()
+	defer func() { ct.cutting.since = time.Time{} }() // a pack that is mended does not wait
+	ct.sitOut(&ct.cutting.burst, byCutter)
+	ct.startWatch(file)
 	if err := ct.takeID(byCutter); err != nil {
 		return err
 	}
@@ -80,6 +85,7 @@ func (ct *cutter) cut(file uint64) error {
 	if err != nil {
 		return ct.uncut(file, fmt.Errorf("decide that %s lies in pack %d: %w", f.Name(), pack, errors.Join(err, ct.unwrite(pack))))
 	}
+	ct.stopWatch(f.End())
 	if ct.lookedAt(f, len(k.missing) > 0 || k.found != nil); len(k.missing) > 0 || k.found != nil {
 		if err := ct.cfg.Journal.TellDamage(f); err != nil && !errors.Is(err, read.ErrStale) {
 			return err

@@ -14,7 +14,6 @@ import (
 	"github.com/aof2/aof/internal/join"
 	"github.com/aof2/aof/internal/locator"
 	"github.com/aof2/aof/internal/metric"
-	"github.com/aof2/aof/internal/pace"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/retain"
@@ -30,7 +29,7 @@ type merger struct {
 	merging merging
 	remains remains
 	near    neighbours // told of each decision, under the mutex of the ledger
-	joining pace.Pacer
+	joining turns
 }
 
 func newMerger(co *core) *merger {
@@ -313,6 +312,7 @@ func newJoiner(c *merger, g group) *join.Joiner {
 	cat, frozen := c.cfg.Ledger.Freeze()
 	below := locator.New(locator.Config{Ledger: c.cfg.Ledger, Warm: c.cfg.Warm, Store: c.cfg.Store})
 	m := &join.Joiner{Journal: c.cfg.Journal, Store: c.cfg.Store, SliceHolds: c.cfg.SliceHolds, Below: below, At: frozen.Seq, From: g.packs}
+	c.joining.since = time.Now()
 	m.Open = func(pack uint64) (join.Whole, error) { return c.cfg.Warm.Pack(pack) }
 	m.File, m.Pass = m.Below.OnDisk, func(payload int) error {
 		if err := c.pass(&m.Passed, payload, &c.joining, byMerger); err != nil || m.Passed > 0 {

@@ -67,6 +67,7 @@ func (c *Coordinator) state(does set, seen uint64) State {
 func (kp *keeper) keeps(cat *catalog.Catalog, s *State, short bool) {
 	s.Behind, s.Streams, s.Folded, s.LastFile = cat.LastSeq(), cat.Len(), cat.Folded(), cat.LastFile()
 	s.DeadPack, _ = cat.DeadPack()
+	s.Copies = cat.PackedCount()
 	s.EvictForCut, s.Moving = kp.mover.Outlook(cat)
 	s.ToEvict = kp.mover.ToEvict(cat, short)
 	s.Pressed = s.Pressed || kp.mover.FileOutstays(cat, s.Packed)
@@ -80,7 +81,7 @@ func (kp *keeper) keeps(cat *catalog.Catalog, s *State, short bool) {
 func (kp *keeper) weighs(s *State, seen uint64) {
 	j := kp.cfg.Journal
 	s.OpenYields, s.ToRelease = j.OpenYields(), kp.release.Load() && seen >= kp.asked.Load()
-	s.Pressed = s.Packed != 0 && (s.Pressed || j.Pressed())
+	s.Pressed = s.Packed != 0 && (s.Pressed || j.Pressed(s.Copies > keptBeside))
 	alone := kp.mover.Bucket != nil && !kp.cfg.HotOnly && kp.mover.Alone()
 	kp.mu.Lock()
 	defer kp.mu.Unlock()
@@ -97,8 +98,10 @@ func (kp *keeper) weighs(s *State, seen uint64) {
 	s.Rests = !kp.rested.IsZero() && !isPast(kp.rested)
 }
 
-// keptCut is how many hot files that have been cut stay where there is no budget.
-const keptCut = 16
+const (
+	keptCut    = 16 // hot files that have been cut stay at most, where there is no budget
+	keptBeside = 1  // of them stays although appends could use it again: readers that lag a little are in the newest
+)
 
 // files looks for the sealed files that something can be done with. Mostly the catalog knows them, at a cost that does not depend on how
 // many there are. All files are looked through if one of them cannot be cut, if a pack cannot be read, or if the oldest file that was cut

@@ -62,7 +62,9 @@ func (c *Coordinator) next(w *worker, seen uint64) Action {
 	held := w.name == byKeeper && c.holdsRoom()
 	s := c.state(w.does, seen)
 	if w.name == byKeeper {
-		c.cfg.Journal.SetRelief(relief(s, w.does), seen)
+		r := relief(s, w.does)
+		c.cfg.Journal.SetRelief(r, seen)
+		c.brake(r != admit.Nobody)
 		c.noteReclaimed(s, seen, held)
 		_ = c.dates.Save()
 	}

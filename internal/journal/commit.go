@@ -79,7 +79,12 @@ func (j *Journal) takeRound(led bool) *round {
 			j.mu.Unlock()
 			j.kick <- struct{}{}
 			return nil
+		case gathered && j.pauseDue() > 0:
+			j.mu.Unlock()
+			<-time.After(j.pauseDue())
+			continue
 		case gathered:
+			j.chargeLocked(r.bytes())
 			j.mu.gather, j.mu.writing = j.lead.next, r
 			j.mu.gather.no, j.mu.gather.memory = r.no+1, j.lead.spare
 			r.placed = j.mu.place - 1
@@ -203,6 +208,7 @@ func (j *Journal) written(f *File, end int64) {
 		if before.End() < before.Size()/2 {
 			j.mu.lasted = max(lasted, 2*lastsMost)
 		}
+		before.fullAt = j.lead.begun
 		before.SetState(read.StateRolled)
 		if before != j.files.tail {
 			before.wholeAt = j.beat.At() + 1

@@ -11,7 +11,7 @@
 // the frames of each stream side by side, completes them (nonce, offset, watermark,
 // checksums), writes them, a large round piece by piece, and syncs once.
 // Then the round is published: run extents, durable positions, waiters. What
-// gathered meanwhile is the next round; there is no timer anywhere on the way.
+// gathered meanwhile is the next round. No timer is on the way, unless room is getting short: see Brake.
 //
 // # Slots
 //

@@ -3,6 +3,7 @@ package journal
 import (
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/read"
@@ -26,11 +27,12 @@ type File struct {
 	former   former // of an unsealed file: what lies behind its data; guarded by the meta token
 	spared   bool   // it was made in the room that is kept for decisions, and holds nothing else: so it can always be given up
 	poisoned bool
-	wholeAt  uint64 // once so many rounds have ended, all that lies in the complete file is in the lanes; 0 if an earlier life has written to it
-	outlined bool   // it has its outline, or cannot have one; of the one who seals
-	unread   bool   // Open has taken it from its outline
-	sealed   bool   // this process has written its footer; of the one who seals
-	writable bool   // its handle can write; of the one who activates
+	wholeAt  uint64    // once so many rounds have ended, all that lies in the complete file is in the lanes; 0 if an earlier life has written to it
+	fullAt   time.Time // when it became complete; zero if that was in an earlier life
+	outlined bool      // it has its outline, or cannot have one; of the one who seals
+	unread   bool      // Open has taken it from its outline
+	sealed   bool      // this process has written its footer; of the one who seals
+	writable bool      // its handle can write; of the one who activates
 
 	previous    uint64 // the file before it
 	previousEnd int64  // and where that one's data ends
@@ -40,6 +42,9 @@ type File struct {
 func newFile(fs fsys.FS, id, nonce uint64, state read.FileState) *File {
 	return &File{File: read.NewFile(fs, fileName(id), id, nonce, state), fs: fs}
 }
+
+// FullAt is when a sealed file became complete, zero if that was in an earlier life.
+func (f *File) FullAt() time.Time { return f.fullAt }
 
 // Place is one that no record in the file is before, and none in an earlier file behind; 0 if that is not known.
 func (f *File) Place() uint64 { return f.place }

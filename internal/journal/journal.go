@@ -67,6 +67,7 @@ type Journal struct {
 		unsealable bool    // the last seal failed: appends do not wait for the next
 		unbound    int     // slots that are opened and not yet bound to a file
 		refused    int64   // the size of the last append, if it needed another file
+		brake      brake
 		line       line
 		slot       slot
 
@@ -85,6 +86,7 @@ type Journal struct {
 		file     *File     // what the newest slot that has been written to is bound to
 		end      int64     // where the next frame goes; file.End() is where synced data ends
 		begun    time.Time // when file was
+		resumes  time.Time // the next round does not begin before; see Brake
 		unmarked bool      // a sync has ended and no frame says so yet
 		spare    memory    // of the last round
 		next     *round    // what will gather when the next round is taken

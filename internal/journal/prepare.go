@@ -51,6 +51,7 @@ type Beat struct {
 	Accepted uint64          // bytes, so far: while it stays the same nobody appends
 	Rolled   int             // complete files that wait to be sealed
 	Syncing  bool            // a round is under way
+	Short    bool            // the last attempt to prepare a file found no room
 	Urgent   bool            // so many that sealing must not give way, or the journal is being closed
 	Next     <-chan struct{} // closed when one more round has ended
 }
@@ -58,7 +59,7 @@ type Beat struct {
 // Beat returns where appends stand.
 func (j *Journal) Beat() Beat {
 	j.mu.Lock()
-	b := Beat{Accepted: j.mu.stats.Bytes, Rolled: j.rolledLocked(), Syncing: j.mu.leading}
+	b := Beat{Accepted: j.mu.stats.Bytes, Rolled: j.rolledLocked(), Syncing: j.mu.leading, Short: j.gate.Short() || j.gate.LacksLarge() > 0}
 	b.Urgent = j.mu.closing || b.Rolled > easyRolled
 	j.mu.Unlock()
 	b.Next = j.beat.Reached(j.beat.At() + 1)
@@ -291,9 +292,9 @@ func (j *Journal) prepare(s sizes, deciding bool) error {
 // FileSize is what one hot file takes on the disk at most.
 func (j *Journal) FileSize() int64 { return j.cfg.FileSize }
 
-// Pressed reports whether no further hot file could be made ready: none is free,
-// and budget or disk have no room for a new one.
-func (j *Journal) Pressed() bool {
+// Pressed reports whether a hot file that lies in a pack should be recycled for the next one: none is free, and budget or disk have no room for a
+// new one. With spare, it is enough that the new one would be too large to be filled with zeros: a file that was written before syncs faster.
+func (j *Journal) Pressed(spare bool) bool {
 	j.mu.Lock()
 	short := j.gate.Short() || j.gate.LacksLarge() > 0
 	j.mu.Unlock()
@@ -301,10 +302,7 @@ func (j *Journal) Pressed() bool {
 		return short
 	}
 	size := j.sizes(false, false).wanted
-	j.holdMeta()
-	free := len(j.files.free)
-	j.releaseMeta()
-	return free == 0 && j.cfg.Room.Admit(size, j.leaves(size)) != nil
+	return j.Free() == 0 && (spare && size > fillBytes || j.cfg.Room.Admit(size, j.leaves(size)) != nil)
 }
 
 // prepareLocked prepares a file: written as .tmp with its header, synced, renamed,

@@ -1,7 +1,10 @@
 package journal
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"math"
 
 	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/budget"
@@ -141,4 +144,31 @@ func (j *Journal) Lacks(room *budget.Disk) error {
 	}
 	least := j.leastNext()
 	return prepareError(room.Admit(least, j.leavesIn(room, least)))
+}
+
+// Roominess is the hot budget, or what is free on the disk if that is less.
+func (j *Journal) Roominess() int64 {
+	room := int64(math.MaxInt64)
+	if j.cfg.Room == nil {
+		return room
+	}
+	if u, err := j.cfg.Room.Usage(); err == nil {
+		room = u.Free
+	}
+	return min(room, cmp.Or(j.cfg.Room.Limit(), room))
+}
+
+// YieldToPacks removes a free file if that gives the disk the room back that new files leave to packs. Otherwise appends would take every file that a
+// cut frees, while the packs grow, until there is no room for the next cut.
+func (j *Journal) YieldToPacks() error {
+	if j.cfg.Room == nil || j.HasBudget() {
+		return nil
+	}
+	j.holdMeta()
+	defer j.releaseMeta()
+	var short *budget.Error
+	if n := len(j.files.free); n > 0 && errors.As(j.cfg.Room.Look(0, j.leaves(0)), &short) && short.Lacks() <= j.files.free[n-1].Size() {
+		return j.dropFreeLocked()
+	}
+	return nil
 }

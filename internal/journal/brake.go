@@ -1,0 +1,82 @@
+package journal
+
+import "time"
+
+// Room for appends comes back a whole file at a time, when a cut has ended. Appends that run into a limit at full speed would stand still until
+// then. So the leader pauses between rounds: the room that is left is spread over the time that one cut takes. The less is left, the slower appends
+// go, and they settle at the speed of cutting with about one file to spare. What gathers during a pause shares the next sync.
+
+const (
+	leastPause = time.Millisecond      // a shorter pause is added to the next one
+	mostBrake  = 50 * time.Millisecond // the longest pause
+	leastShare = 8                     // the room that is left counts as one part in so many of a file at least, so that it can be used up
+)
+
+// Headroom is what the coordinator knows of the room for appends while files wait to be cut.
+type Headroom struct {
+	Further int64   // bytes of files that can be prepared before another cut has ended
+	Speed   float64 // bytes that are cut in a second; 0 lets appends go at full speed
+}
+
+// brake is how rounds are slowed down.
+type brake struct {
+	speed float64 // of Headroom
+	limit uint64  // Stats.Bytes at which appends would stand still
+}
+
+// Brake slows appends down to suit h.
+func (j *Journal) Brake(h Headroom) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	left := h.Further + max(0, j.mu.slot.capacity-j.mu.slot.used)
+	if ready := j.mu.prepared[min(j.mu.unbound, len(j.mu.prepared)):]; len(ready) > 1 { // the last one is in reserve for decisions
+		left += ready[0].Size()
+	}
+	j.mu.brake = brake{h.Speed, j.mu.stats.Bytes + uint64(left)}
+}
+
+// costLocked is how long a round of n bytes has to last, in which nothing else is written.
+func (j *Journal) costLocked(n int64) time.Duration {
+	b, file := j.mu.brake, j.mu.slot.capacity
+	if b.speed == 0 || file == 0 {
+		return 0
+	}
+	left := max(int64(b.limit-j.mu.stats.Bytes), file/leastShare)
+	cut := float64(file) / b.speed
+	return time.Duration(min(float64(mostBrake), float64(n)/float64(left)*cut*float64(time.Second)))
+}
+
+// chargeLocked moves the time before which the leader takes no further round, for a round of n bytes that begins.
+func (j *Journal) chargeLocked(n int64) {
+	cost := j.costLocked(n)
+	if cost == 0 {
+		j.lead.resumes = time.Time{}
+		return
+	}
+	if now := time.Now(); j.lead.resumes.Before(now) {
+		j.lead.resumes = now
+	}
+	j.lead.resumes = j.lead.resumes.Add(cost)
+}
+
+// pauseDue is how long the leader has to pause before the next round, 0 if it goes on.
+func (j *Journal) pauseDue() time.Duration {
+	if j.lead.resumes.IsZero() {
+		return 0
+	}
+	if d := time.Until(j.lead.resumes); d >= leastPause {
+		return d
+	}
+	return 0
+}
+
+// FurtherRoom is how many bytes of further files appends can get: free files, so many more that lie in packs too, and what fits into the budget or
+// onto the disk.
+func (j *Journal) FurtherRoom(copies int) int64 {
+	size := j.sizes(false, false).wanted
+	room := int64(j.Free()+copies) * size
+	if r := j.cfg.Room; r != nil {
+		room += r.Left(j.leaves(size)) / size * size
+	}
+	return room
+}
