@@ -25,7 +25,7 @@ type check struct {
 	ours    func(sample) float64
 	other   func(ours, other sample) float64 // nil: the bar is in the measure's own unit
 	atMost  bool                             // the bar is an upper one
-	bar     float64                          // 0 of a lower one is no bar: the figure is only shown
+	bar     float64                          // 0 is no bar, but for an upper one in the measure's own unit: the figure is only shown
 	least   float64                          // of our speed, the share of another commit's that must be left; 0 is all of it
 }
 
@@ -83,7 +83,7 @@ func (k check) judge(c cell, samples [2][]sample) result {
 	}
 	r.Ratio = bootstrap(r.Ratios)
 	if k.atMost {
-		r.Holds = r.Ratio.Upper <= k.bar
+		r.Holds = r.Ratio.Upper <= k.bar || r.barless()
 	} else {
 		r.Holds = r.Ratio.Lower >= k.bar
 	}

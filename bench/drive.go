@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +29,8 @@ type sample struct {
 	allocs    int64         // made meanwhile
 	slowGroup time.Duration // p99.9 of the time that groupCalls calls take
 	p90, p99  time.Duration // of the time an append takes
+	longest   time.Duration // of these times
+	cpu       time.Duration // processor time of the whole process
 	read      int64         // bytes asked of the operating system
 	late      time.Duration // p50 of how late a sleeping goroutine woke meanwhile
 	scanned   int64         // bytes of unsealed files that had to be walked
@@ -43,6 +46,12 @@ func (s sample) rate() float64 { return float64(s.records) / s.elapsed.Seconds()
 
 // each returns the seconds a record takes.
 func (s sample) each() float64 { return 1 / s.rate() }
+
+// slow returns the p99 of an append in seconds.
+func (s sample) slow() float64 { return s.p99.Seconds() }
+
+// cpuEach returns the seconds of processor time that a record takes.
+func (s sample) cpuEach() float64 { return s.cpu.Seconds() / float64(max(1, s.records)) }
 
 func (s sample) allocsPerRecord() float64 { return float64(s.allocs) / float64(max(1, s.records)) }
 
@@ -91,4 +100,25 @@ func drive(w work, d time.Duration, newAppender func(writer int) appender) (samp
 	wait.Wait()
 	n := appends.Load()
 	return sample{appends: n, records: n * int64(w.batch), elapsed: time.Since(start)}, errors.Join(errs...)
+}
+
+// latencies are how long the appends of each writer took.
+type latencies [][]time.Duration
+
+// timed notes how long each call of a writer's appender takes.
+func (l latencies) timed(writer int, add appender) appender {
+	return func(recs [][]byte) error {
+		start := time.Now()
+		err := add(recs)
+		l[writer] = append(l[writer], time.Since(start))
+		return err
+	}
+}
+
+// into puts the quantiles into a sample.
+func (l latencies) into(s *sample) {
+	if all := slices.Concat(l...); len(all) > 0 {
+		slices.Sort(all)
+		s.p90, s.p99, s.longest = all[len(all)*90/100], all[len(all)*99/100], all[len(all)-1]
+	}
 }

@@ -85,7 +85,7 @@ func (r result) fields() []string {
 		syncs(r.OursSyncs)+" / "+syncs(r.OtherSyncs))
 }
 
-func (r result) barless() bool { return r.Bar == 0 && !r.AtMost }
+func (r result) barless() bool { return r.Bar == 0 && !(r.AtMost && r.Absolute) }
 
 func (r result) limit(bar string) string {
 	switch {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -41,6 +42,22 @@ func newRing(dir string, files int, size int64) (*ring, error) {
 			}
 		}
 		if err := f.Sync(); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+// newUnwrittenRing creates files of that size in dir that have their blocks, and were never written.
+func newUnwrittenRing(dir string, files int, size int64) (*ring, error) {
+	r := &ring{size: size}
+	for i := range files {
+		f, err := os.Create(filepath.Join(dir, fmt.Sprintf("%d.ref", i)))
+		if err != nil {
+			return nil, err
+		}
+		r.files = append(r.files, f)
+		if err := errors.Join(allocate(f, size), f.Sync()); err != nil {
 			return nil, err
 		}
 	}

@@ -14,6 +14,8 @@ type family struct {
 
 // families are the rows in the order of the table of bars, the reference loops before the other logs.
 var families = []family{
+	{"FIRST", firstAlone},
+	{"FIRST", firstBesidePeers},
 	{"P1", accepted},
 	{"P1", acceptedBesidePeers},
 	{"P2", oneWriter},

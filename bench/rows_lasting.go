@@ -26,6 +26,15 @@ func lasting() []cell {
 			checks: []check{rate(0.8)},
 		},
 		{
+			name: "durable without end, 64 writers, 100 lines each", work: work{size: 160, writers: 64, batch: 100, streams: 1},
+			reference: "n: the group buffer, and packing on all processors", ours: newOursLasting, other: newPackedLoop,
+			checks: []check{rate(0.9), limit("p99 of an append", seconds, 0.05, sample.slow), {
+				measure: "longest append, against theirs and 150 ms", unit: seconds, atMost: true, bar: 1,
+				ours:  func(s sample) float64 { return s.longest.Seconds() },
+				other: func(_, other sample) float64 { return other.longest.Seconds() + 0.15 },
+			}},
+		},
+		{
 			name: "the first GiB after a rest, 64 writers, batches of 100", work: w, quick: true,
 			reference: "ours, cutting nothing", ours: newOursBurst(false), other: newOursBurst(true), checks: []check{rate(0.9)},
 		},
@@ -59,8 +68,9 @@ func (l lineWriters) writer(i int, add appender) appender {
 func (l lineWriters) appendAll(bytes int, newAppender func(writer int) appender) (sample, error) {
 	appends := int64(bytes / l.work.size / l.work.batch)
 	var begun atomic.Int64
+	took := make(latencies, l.work.writers)
 	out, err := drive(l.work, 0, func(i int) appender {
-		add := l.writer(i, newAppender(i))
+		add := took.timed(i, l.writer(i, newAppender(i)))
 		return func([][]byte) error {
 			for begun.Add(1) <= appends {
 				if err := add(nil); err != nil {
@@ -70,6 +80,7 @@ func (l lineWriters) appendAll(bytes int, newAppender func(writer int) appender)
 			return nil
 		}
 	})
+	took.into(&out)
 	out.appends, out.records = appends, appends*int64(l.work.batch)
 	return out, err
 }
@@ -81,7 +92,9 @@ func (l lineWriters) inBalance(newAppender func(writer int) appender, waits func
 		return sample{}, err
 	}
 	before := waits()
-	out, err := drive(l.work, lastingRun, func(i int) appender { return l.writer(i, newAppender(i)) })
+	took := make(latencies, l.work.writers)
+	out, err := drive(l.work, lastingRun, func(i int) appender { return took.timed(i, l.writer(i, newAppender(i))) })
+	took.into(&out)
 	out.records -= max(0, waits()-before) / int64(l.work.size)
 	return out, err
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 )
 
@@ -22,7 +21,7 @@ func onNewFiles() []cell {
 		},
 		{
 			name: "durable on new files, 1 writer", work: work{size: 16 << 10, writers: 1, batch: 1}, quick: true,
-			ours: newOursUnused, checks: []check{limit("p99 of an append", seconds, 0.0012, func(s sample) float64 { return s.p99.Seconds() })},
+			ours: newOursUnused, checks: []check{limit("p99 of an append", seconds, 0.0012, sample.slow)},
 		},
 	}
 }
@@ -50,21 +49,11 @@ func (u *oursUnused) run(d time.Duration) (out sample, err error) {
 		return out, err
 	}
 	before := o.store.Stats()
-	took := make([][]time.Duration, u.work.writers)
-	out, err = drive(u.work, d, func(writer int) appender {
-		add := o.appender(writer)
-		return func(recs [][]byte) error {
-			start := time.Now()
-			err := add(recs)
-			took[writer] = append(took[writer], time.Since(start))
-			return err
-		}
-	})
+	took := make(latencies, u.work.writers)
+	out, err = drive(u.work, d, func(writer int) appender { return took.timed(writer, o.appender(writer)) })
 	o.count(&out, before)
 	out.fresh = 0 // that all are is what this row is about
-	all := slices.Concat(took...)
-	slices.Sort(all)
-	out.p90, out.p99 = all[len(all)*90/100], all[len(all)*99/100]
+	took.into(&out)
 	return out, err
 }
 

@@ -154,3 +154,28 @@ func openedBesidePeers() []cell {
 		return out
 	})
 }
+
+func firstBesidePeers() []cell {
+	return eachPeer(func(k peer.Kind) bool { return k.Loads }, func(k peer.Kind) []cell {
+		other := inNewDirectories(func(dir string, w work) (firstLog, error) {
+			s, err := openPeers(k, dir, w, 1, false)
+			if err != nil {
+				return firstLog{}, err
+			}
+			return firstLog{appender: func(int) appender { return s.logs[0].Append }, close: s.close}, nil
+		})
+		one := besideRate(1)
+		one[1].bar = 1.3
+		cells := []cell{{
+			name: "new store, 1 writer", work: work{size: quickSize, writers: 1, batch: 1}, quick: true,
+			reference: k.Name, ours: inNewDirectories(openDefault), other: other, checks: one,
+		}}
+		for i, bar := range []float64{1.3, 1.15, 1} {
+			cells = append(cells, cell{
+				name: "new store, 64 writers", work: crowdOf(sizes[i]), quick: sizes[i] == quickSize,
+				reference: k.Title(), ours: inNewDirectories(openDefault), other: other, checks: besideRate(bar),
+			})
+		}
+		return cells
+	})
+}

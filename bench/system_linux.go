@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -73,3 +74,13 @@ func holds(dir string) (int64, error) {
 	}
 	return int64(len(open) + strings.Count(string(maps), dir)), nil
 }
+
+// processorTime is how much this process has used so far, in itself and in the kernel.
+func processorTime() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it fails for wrong arguments only
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// allocate gives a file its blocks without writing them.
+func allocate(f *os.File, size int64) error { return syscall.Fallocate(int(f.Fd()), 0, 0, size) }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 )
 
 // datasync makes what was written to f durable.
@@ -26,3 +27,7 @@ var errNotHere = fmt.Errorf("%w: measured on Linux only", errors.ErrUnsupported)
 func forget([]string) error { return errNotHere }
 
 func holds(string) (int64, error) { return 0, errNotHere }
+
+func processorTime() time.Duration { return 0 }
+
+func allocate(f *os.File, size int64) error { return f.Truncate(size) }
