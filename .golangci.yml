@@ -1,4 +1,4 @@
-# golangci-lint v2.15.0; .ci/linter builds exactly that version. Rules about this repository's own shape
+# golangci-lint v2.12.2; .ci/linter gets exactly that version. Rules about this repository's own shape
 # (imports, sizes, comments) are Go tests in internal/lint, so that `go test ./...` alone holds them.
 version: "2"
 

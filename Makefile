@@ -2,7 +2,7 @@
 # continuous integration run the same lines.
 
 .DEFAULT_GOAL := help
-.PHONY: help check fmt test fuzz fuzz-short crash kernel soak upgrade alerts bench page bench-quick bench-against baseline demo man dist deb dist-test cross ci clean
+.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak upgrade alerts bench page bench-quick bench-against baseline demo man dist deb dist-test cross ci clean
 
 BENCHTIME ?= 1s
 OUT ?= bench/results
@@ -11,14 +11,17 @@ COMMIT ?= HEAD
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-check: ## Format, vet, lint, layering, released API and race tests: run it before you send a change
-	RACE_TESTS=. .ci/run modules format vet lint layering api race
+check: ## Format, vet, lint, layering, released API, tests at their whole size and race tests: run it before you send a change
+	RACE_ALL=1 .ci/run modules format vet lint layering api whole race
 
 fmt: ## Format the way `make check` wants it
 	.ci/linter fmt
 
 test: ## All tests of this module, small: AOF_TESTS=whole make test takes them at their whole size
 	go test ./...
+
+peers: ## Tests that build other people's programs: a real S3 server, and the logs in the benchmarks
+	.ci/run peers
 
 fuzz: ## Fuzz every target for twenty million inputs: some ten minutes each
 	.ci/fuzz 20000000x
