@@ -41,7 +41,7 @@ type State struct {
 	Rolled          uint64      // the oldest complete file that is not sealed, 0 when none
 	Dead            uint64      // the oldest sealed file without a live run, 0 when none
 	Packed          uint64      // the oldest hot file that lies in a pack and may go, 0 when none
-	Copies          int         // hot files that lie in packs too
+	Spare           bool        // that file may also go to be written again
 	Pressed         bool        // hot files must go for others to have room, or one has been here for long enough, or its pack is ripe
 	ToCut           uint64      // the oldest sealed file with live runs that lie in no pack, 0 when none
 	ToRecut         uint64      // a pack that is whole nowhere, and whose hot file is there, 0 when none

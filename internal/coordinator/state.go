@@ -67,7 +67,9 @@ func (c *Coordinator) state(does set, seen uint64) State {
 func (kp *keeper) keeps(cat *catalog.Catalog, s *State, short bool) {
 	s.Behind, s.Streams, s.Folded, s.LastFile = cat.LastSeq(), cat.Len(), cat.Folded(), cat.LastFile()
 	s.DeadPack, _ = cat.DeadPack()
-	s.Copies = cat.PackedCount()
+	if f, _ := cat.File(s.Packed); cat.PackedCount() > keptBeside {
+		s.Spare = kp.mover.Bucket == nil || cat.Place(f.Pack).Uploaded // until then the file is the second copy
+	}
 	s.EvictForCut, s.Moving = kp.mover.Outlook(cat)
 	s.ToEvict = kp.mover.ToEvict(cat, short)
 	s.Pressed = s.Pressed || kp.mover.FileOutstays(cat, s.Packed)
@@ -81,7 +83,7 @@ func (kp *keeper) keeps(cat *catalog.Catalog, s *State, short bool) {
 func (kp *keeper) weighs(s *State, seen uint64) {
 	j := kp.cfg.Journal
 	s.OpenYields, s.ToRelease = j.OpenYields(), kp.release.Load() && seen >= kp.asked.Load()
-	s.Pressed = s.Packed != 0 && (s.Pressed || j.Pressed(s.Copies > keptBeside))
+	s.Pressed = s.Packed != 0 && (s.Pressed || j.Pressed(s.Spare))
 	alone := kp.mover.Bucket != nil && !kp.cfg.HotOnly && kp.mover.Alone()
 	kp.mu.Lock()
 	defer kp.mu.Unlock()
