@@ -160,6 +160,35 @@ func TestWhatWasGivenUpIsMended(t *testing.T) {
 	})
 }
 
+// Whichever byte of its seek table is wrong, a pack without another copy loses no record, and gets into the bucket.
+func TestADamagedSeekTableCostsNoRecord(t *testing.T) {
+	for behind := 1; behind <= 41; behind += 4 { // its end, two entries, and its beginning
+		synctest.Test(t, func(t *testing.T) {
+			d, s, st := active(t, aoftest.Small())
+			fill(t, st, 9, 100)
+			expect(t, "seal", s.Seal(ctx), nil)
+			synctest.Wait()
+			file, pack := s.Files()[0].Path, s.Packs()[0]
+			for slices.ContainsFunc(s.Files(), func(f aof.FileInfo) bool { return f.Path == file }) {
+				fillRounds(t, s, st, 1)
+				synctest.Wait()
+			}
+			had := map[string]aof.Seq{st.Name(): st.Bounds().Durable}
+			expect(t, "close", s.Close(), nil)
+			d.FlipBit(pack.Path, 8*(pack.Bytes-int64(behind)))
+			s = d.Open(cold(objecttest.NewMemory()))
+			_ = s.Upload(ctx) // it meets the damage
+			synctest.Wait()
+			expect(t, "upload", s.Upload(ctx), nil)
+			expectMissing(t, s)
+			expectAll(t, s, had)
+			if rep, err := s.Verify(ctx, aof.VerifyOptions{Cold: true}); err != nil || len(rep.Damage) > 0 {
+				t.Errorf("%d bytes before the end: %+v, %v", behind, rep, err)
+			}
+		})
+	}
+}
+
 // A hot file that is gone is no other copy of its damaged pack.
 func TestAFileThatIsGoneSparesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -224,6 +224,9 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 		return nil // it is looked at again behind the merge
 	}
 	defer ct.mends(was)()
+	if ct.mendsTable(was) {
+		return ct.mover.RemoveIfGivenUp(was)
+	}
 	k := packer{c: ct, file: f, from: ct.source()}
 	var last uint64
 	var p catalog.PackState

@@ -72,6 +72,29 @@ func (ct *cutter) cutFor(a Action) error {
 	return ct.cut(a.File)
 }
 
+// mendsTable reports whether a damaged pack on the disk has become whole with a new seek table. Without its table, none of its records can be read.
+func (ct *cutter) mendsTable(pack uint64) bool {
+	var p catalog.PackState
+	var f catalog.PackFile
+	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) { p, _ = cat.Pack(pack); f, _ = cat.PackFile(pack) })
+	k := packer{c: ct}
+	known := packs.Known{ID: pack, Size: p.Size, Raw: f.Raw, Checksum: p.Checksum}
+	if p.Evicted || ct.cfg.Warm.Sound(pack) || ct.cfg.Warm.RepairTable(known, p.Hash, k.pass) != nil {
+		return false // then it is made again of what can be read, which meets the same and tells of it
+	}
+	ct.forgetRefill(pack)
+	ct.mover.IsBack(pack)
+	ct.event(Event{Action: Action{Kind: Cut, File: p.File, Pack: pack}, Detail: fmt.Sprintf("the seek table of pack %d was damaged, and was made anew", pack)})
+	return true
+}
+
+// forgetRefill lets a pack be made again should it be damaged once more.
+func (co *core) forgetRefill(pack uint64) {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	delete(co.mu.refills, pack)
+}
+
 // refills reports whether a pack is to be made again of what is left of it, and returns its hot file, nil if that has gone or is not needed.
 func (ct *cutter) refills(pack uint64) (f *journal.File, is bool) {
 	hot := uint64(0)

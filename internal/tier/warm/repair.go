@@ -5,6 +5,7 @@ import (
 	"io/fs"
 
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/seekable"
 )
 
 // Repair puts a whole file in the place of a pack that lies here and is not Sound, from bytes that lie elsewhere, as Hydrate
@@ -44,6 +45,18 @@ func (t *Tier) repair(k packs.Known, sum [32]byte, pass Pass, fetch func(put fun
 	old.copy.Forget()
 	t.doubts.Set(k.ID, false) // reads in the old file may have set it until now
 	return nil
+}
+
+// RepairTable is Repair for a pack of which only the seek table is damaged: that is made anew from its frames. It is packs.ErrDamaged or
+// seekable.ErrDamaged if more is damaged.
+func (t *Tier) RepairTable(k packs.Known, sum [32]byte, pass Pass) error {
+	return t.Repair(k, sum, pass, func(put func(b []byte) error) error {
+		p, err := t.Pack(k.ID) // it stays, because its id is claimed
+		if err != nil {
+			return err
+		}
+		return seekable.WithNewTable(p.Stored(), k.Size, put)
+	})
 }
 
 // beginRepair claims the id of a pack that lies here and is not Sound. Nobody drops it meanwhile: who would is told that it is unknown.
