@@ -16,7 +16,10 @@ import (
 const (
 	heartbeat  = 3 * askAgain // a live answer sends something at least this often, so that proxies keep it
 	chunkBytes = 32 << 10     // of an answer without a length are written at once
-	wideBytes  = 256 << 10    // and so many to a client that takes them quickly, if there is memory for them
+
+	// A quick client gets wideBytes at once, if there is memory for them. It has taken more than sockets hold, quickBytes, and no write took quickWrite.
+	wideBytes  = 256 << 10
+	quickBytes = 8 << 20
 	quickWrite = 50 * time.Millisecond
 )
 
@@ -58,6 +61,7 @@ type flow struct {
 	at    spot
 	ended bool
 	wide  bool            // it gathers wideBytes, and holds memory for them
+	quick int             // bytes that were written since a write was slow
 	ticks int             // while it waited
 	stop  <-chan struct{} // closed when it has to end; nil lets it come to its own end
 	seat  *seat           // that it has; nil if it waits for no record to come
@@ -110,7 +114,7 @@ func (f *flow) flush() error {
 		return err
 	}
 	f.setWide(false)
-	f.data = nil // whoever waits holds no buffer
+	f.data, f.quick = nil, 0 // whoever waits holds no buffer
 	err := http.NewResponseController(f.c.w).Flush()
 	if f.stop == nil && errors.Is(err, http.ErrNotSupported) {
 		return nil // it comes to an end, and can be sent then
@@ -140,8 +144,11 @@ func (f *flow) add(rec *aof.Record, behind spot) (more bool, err error) {
 	}
 	if f.print(rec, &f.at, 0, large); sends {
 		begin := time.Now()
-		err = f.write()
-		f.setWide(!large && time.Since(begin) < quickWrite)
+		f.quick += len(f.data)
+		if err = f.write(); time.Since(begin) >= quickWrite {
+			f.quick = 0
+		}
+		f.setWide(!large && f.quick >= quickBytes)
 	}
 	return f.limit == 0 || f.records < f.limit, err
 }

@@ -102,10 +102,10 @@ func (d *discarded) Write(b []byte) (int, error) {
 
 // A client that takes a long answer quickly gets it in few writes, unless its caller has no memory for that.
 func TestALongAnswerIsSentInLargePieces(t *testing.T) {
-	const size = 2 << 20
-	for memory, want := range map[int64][2]int{64 << 20: {8, 10}, 1 << 19: {64, 80}} {
+	const size = 12 << 20 // of which the first 8 MiB go in small pieces
+	for memory, want := range map[int64][2]int{64 << 20: {272, 300}, 1 << 19: {384, 440}} {
 		synctest.Test(t, func(t *testing.T) {
-			s := aoftest.Memory(t, &aof.Options{HotFileSize: 4 * size})
+			s := aoftest.Memory(t, &aof.Options{HotFileSize: 2 * size})
 			st, err := s.CreateStream(t.Context(), "n", nil)
 			if err == nil {
 				_, err = st.Append(t.Context(), slices.Repeat([][]byte{make([]byte, 1020)}, size/1024)...)
