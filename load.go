@@ -64,7 +64,7 @@ func (from *source) config(opts *Options, mode loadMode, event func(journal.Even
 	room, _ := from.fs.(*budget.Disk) // a view has none
 	cfg := journal.Config{
 		FS: from.fs, Room: room, Lock: from.lock, FileSize: opts.HotFileSize, FirstSize: firstOf(opts.FS), UsualSize: opts.usualFile(), MaxUnflushed: opts.MaxUnflushed,
-		WaitWhenFull: opts.WhenFull == WaitWhenFull, Now: opts.Now, SharedNow: opts.systemClock, Random: randomOf(opts.FS), Yield: yieldOf(opts.FS, "leader"), Event: event,
+		WaitWhenFull: opts.WhenFull == WaitWhenFull, Now: opts.Now, SharedNow: opts.systemClock, Random: randomOf(opts.FS), Yield: yieldOf(opts.FS, "leader"), Repeats: repeats(opts.FS), Event: event,
 		DurableOnly: mode == loadBesideOpen || mode == loadBesideDone, DecidedToo: mode == loadBesideDone,
 	}
 	if from.lock != nil {

@@ -49,6 +49,7 @@ type Config struct {
 	Random       func() uint64
 	Event        func(Event)
 	Yield        func() // lets others run first; nil is runtime.Gosched
+	Repeats      bool   // a simulation needs the same order of reads each time
 
 	// DurableOnly leaves out what no frame says was synced: for a view of a
 	// journal that somebody is writing to.

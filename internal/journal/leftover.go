@@ -22,13 +22,13 @@ func (r *Recovery) leftovers() (all []*candidate) {
 type search func() (off int64, err error)
 
 // searchAhead has the leftovers searched while the caller reads the chain. After a kill that takes as long as the chain does. wait has to be called
-// before any file is closed. In a simulation nothing runs ahead, because the order of its reads has to be the same each time.
+// before any file is closed.
 func (r *Recovery) searchAhead() (searches map[uint64]search, wait func()) {
 	searches = map[uint64]search{}
 	var ahead sync.WaitGroup
 	for _, c := range r.leftovers() {
 		s := sync.OnceValues(func() (int64, error) { return r.acknowledged(c.file) })
-		if searches[c.file.ID] = s; !r.found.Clean && r.j.cfg.Yield == nil && len(searches) <= mostAhead {
+		if searches[c.file.ID] = s; !r.found.Clean && !r.j.cfg.Repeats && len(searches) <= mostAhead {
 			ahead.Go(func() { _, _ = s() }) // leftover asks again
 		}
 	}

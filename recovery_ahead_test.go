@@ -1,0 +1,45 @@
+package aof_test
+
+import (
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/fsys/memfs"
+)
+
+// After a kill, the files that stood ready are searched while the open file is read.
+func TestOpeningReadsFilesSideBySide(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := memfs.New(1)
+		s := openOn(t, disk, aof.Options{})
+		fill(t, create(t, s, "s"), 20, 1000)
+		synctest.Wait()
+		killed := disk.Clone()
+		expect(t, "close", s.Close(), nil)
+		var mu sync.Mutex
+		reading, most := 0, 0
+		count := func(more int) {
+			mu.Lock()
+			defer mu.Unlock()
+			reading += more
+			most = max(most, reading)
+		}
+		killed.SetHook(func(op *memfs.Op) error {
+			if op.Kind == memfs.OpRead && strings.HasSuffix(op.Name, ".aof") {
+				count(1)
+				<-time.After(time.Millisecond)
+				count(-1)
+			}
+			return nil
+		})
+		s = openOn(t, killed, aof.Options{})
+		if next := stream(t, s, "s").Bounds().Next; next != 21 || most < 3 {
+			t.Errorf("the stream goes on with %d, and %d files were read at once", next, most)
+		}
+		expect(t, "close", s.Close(), nil)
+	})
+}
