@@ -93,6 +93,24 @@ func TestCuttingWaitsForABurstUntilItMayNot(t *testing.T) {
 	}
 }
 
+// Under a load that lasts, packs are merged all the same.
+func TestALastingBurstKeepsNothingFromBeingMerged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openOn(t, memfs.New(1), aof.Options{HotFileSize: 256 << 10})
+		st, record := create(t, s, "s"), make([]byte, 32<<10)
+		for range 1300 {
+			if _, err := st.Append(ctx, record); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(10 * time.Millisecond)
+		}
+		if now := s.Stats(); now.Cut < 120 || now.Packs > 48 {
+			t.Errorf("%d files were cut, and there are %d packs", now.Cut, now.Packs)
+		}
+		expect(t, "close", s.Close(), nil)
+	})
+}
+
 // newSlowCutter is a disk on which reading a file, as a cut does, takes a second for 25 MB.
 func newSlowCutter() *memfs.Mem {
 	disk := memfs.New(1)

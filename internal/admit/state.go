@@ -173,6 +173,9 @@ func (g *Gate) LacksLarge() int64 {
 // Relieved reports whether anybody may give room back.
 func (g *Gate) Relieved() bool { return g.relief != Nobody }
 
+// Watched reports whether a caller that was refused room waits for the keeper to look for relief.
+func (g *Gate) Watched() bool { return g.owed&aLook != 0 }
+
 // Hopeless reports whether an attempt for a decision has failed, and nothing has given room back since.
 func (g *Gate) Hopeless() bool { return g.decision&hopeless != 0 }
 

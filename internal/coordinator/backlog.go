@@ -54,9 +54,7 @@ func (kp *keeper) makeReady() error {
 			return err
 		}
 		if !kp.cfg.HotOnly && kp.countBacklog() > 0 {
-			if err := kp.cfg.Journal.YieldToPacks(); err != nil {
-				return err
-			}
+			kp.cfg.Journal.YieldToPacks()
 		}
 		return kp.heldBack()
 	})
@@ -74,7 +72,7 @@ func (kp *keeper) brake(relieved bool) {
 	kp.cfg.Ledger.Read(func(cat *catalog.Catalog) { copies = cat.PackedCount() })
 	further := min(j.FurtherRoom(copies), max(0, kp.mostUncut()-kp.backlog.Load()-j.FileSize()))
 	kp.further.Store(further)
-	j.Brake(journal.Headroom{Further: further, Speed: float64(kp.speed.Load())})
+	j.Brake(journal.Headroom{Further: further, Speed: float64(kp.speed.Load()), Of: kp.timed.Load()})
 }
 
 // slowestCut is the least speed that a cut is taken to have had, in bytes a second. One that took longer has waited for something.
@@ -94,9 +92,10 @@ func (ct *cutter) startWatch(file uint64) {
 	}
 }
 
-// stopWatch notes that a file of so many bytes was cut.
+// stopWatch notes that a file of so many bytes was cut. One that is much smaller than the last says less, and does not count.
 func (ct *cutter) stopWatch(bytes int64) {
-	if took := time.Since(ct.watch.begun) - (ct.cutting.gaveWay - ct.watch.gaveWay); took > 0 {
+	if took := time.Since(ct.watch.begun) - (ct.cutting.gaveWay - ct.watch.gaveWay); took > 0 && bytes >= ct.timed.Load()/4 {
+		ct.timed.Store(bytes)
 		ct.speed.Store(max(slowestCut, int64(float64(bytes)/took.Seconds())))
 	}
 }

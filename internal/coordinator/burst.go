@@ -30,7 +30,7 @@ func (co *core) sitOut(b *burst, who string) {
 	for fast := float64(fastBytes); time.Since(b.looked) >= glance; fast = fastBytes / 4 { // a burst that has begun is not over with one slow glance
 		beat, passed := co.cfg.Journal.Beat(), time.Since(b.looked)
 		slow := float64(beat.Accepted-b.accepted) < fast*passed.Seconds()
-		stalls := beat.Syncing && fast < fastBytes // the burst waits for a slow sync
+		stalls := beat.Syncing && beat.Accepted == b.accepted && fast < fastBytes // the burst waits for a slow sync
 		b.looked, b.accepted = time.Now(), beat.Accepted
 		if slow && !stalls || beat.Short || !co.mayWait(b.since) {
 			return
@@ -44,15 +44,17 @@ func (co *core) sitOut(b *burst, who string) {
 	}
 }
 
-// mayWait reports whether work that has been due since then may wait for a burst to end.
+// mayWait reports whether work that has been due since then may wait for a burst to end. Once a wait has run out, all work is done before the next
+// one begins. Otherwise some file would always wait under a lasting load, and nothing be mended or merged.
 func (co *core) mayWait(since time.Time) bool {
 	waited := time.Since(since)
 	for _, most := range []time.Duration{longest, co.cfg.LocalAge, co.cfg.DeletedAge} {
 		if most > 0 && waited >= most {
+			co.catchesUp.Store(!since.IsZero() || co.catchesUp.Load())
 			return false
 		}
 	}
-	if co.hurries.Load() > 0 || co.isAnyRipe() {
+	if co.hurries.Load() > 0 || co.catchesUp.Load() || co.isAnyRipe() {
 		return false
 	}
 	backlog := co.countBacklog()

@@ -33,7 +33,9 @@ type core struct {
 	asked     atomic.Uint64 // when so many changes were known: behind a plan that knows of fewer, more files may become free
 	backlog   atomic.Int64  // bytes that wait to be cut, as far as was looked
 	further   atomic.Int64  // bytes of files that appends can get before another cut has ended, as far as was looked
-	speed     atomic.Int64  // bytes in a second, of the last cut
+	speed     atomic.Int64  // bytes in a second, of a cut
+	timed     atomic.Int64  // bytes of that cut
+	catchesUp atomic.Bool   // a wait for the end of a burst has run out, and the work has not been done since
 	hurries   atomic.Int64  // callers that wait for cuts and merges
 	largest   largest       // pack, as far as was looked
 

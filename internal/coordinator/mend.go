@@ -184,12 +184,11 @@ func (c *Coordinator) noteHarmed() {
 		if !cat.Lacking() {
 			return
 		}
-		open, givenUp := cat.Missing()
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		for _, r := range append(open, givenUp...) {
-			if file := cat.KeptFor(r); file != 0 {
-				c.mu.harmed[file] = true
+		for f := range cat.Files() {
+			if open, givenUp := cat.MissingIn(f.Pack); len(open)+len(givenUp) > 0 {
+				c.mu.harmed[f.File] = true
 			}
 		}
 	})

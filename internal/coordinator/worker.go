@@ -68,7 +68,11 @@ func (c *Coordinator) next(w *worker, seen uint64) Action {
 		c.noteReclaimed(s, seen, held)
 		_ = c.dates.Save()
 	}
-	return Plan(s, w.does)
+	a := Plan(s, w.does)
+	if w.name == byMerger && a.Kind == Sleep && !c.merging.defers { // nothing is left to be cut or merged
+		c.catchesUp.Store(false)
+	}
+	return a
 }
 
 // relief is who may give room back in that state, where the keeper does actions of those kinds.

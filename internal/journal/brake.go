@@ -16,6 +16,7 @@ const (
 type Headroom struct {
 	Further int64   // bytes of files that can be prepared before another cut has ended
 	Speed   float64 // bytes that are cut in a second; 0 lets appends go at full speed
+	Of      int64   // bytes, of the cut that had this speed
 }
 
 // brake is how rounds are slowed down.
@@ -28,6 +29,9 @@ type brake struct {
 func (j *Journal) Brake(h Headroom) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if h.Of < j.mu.slot.capacity/4 { // the time of a small cut is that of its syncs
+		h.Speed = 0
+	}
 	left := h.Further + max(0, j.mu.slot.capacity-j.mu.slot.used)
 	if ready := j.mu.prepared[min(j.mu.unbound, len(j.mu.prepared)):]; len(ready) > 1 { // the last one is in reserve for decisions
 		left += ready[0].Size()

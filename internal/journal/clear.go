@@ -48,7 +48,9 @@ func (j *Journal) Clear() (open, more bool, err error) {
 		if err := j.prepareLocked(sizes{wanted: f.Size(), least: f.Size(), spared: f.spared}, true); err != nil {
 			return false, false, err
 		}
-		j.gate.Replaced() // who found no file meanwhile waits for that
+		j.mu.Lock()
+		j.gate.Replaced()
+		j.mu.Unlock()
 		return false, true, nil
 	}
 	for _, f := range j.unfinished() {

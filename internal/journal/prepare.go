@@ -51,7 +51,7 @@ type Beat struct {
 	Accepted uint64          // bytes, so far: while it stays the same nobody appends
 	Rolled   int             // complete files that wait to be sealed
 	Syncing  bool            // a round is under way
-	Short    bool            // the last attempt to prepare a file found no room
+	Short    bool            // the last attempt to prepare a file found no room, or somebody waits for room
 	Urgent   bool            // so many that sealing must not give way, or the journal is being closed
 	Next     <-chan struct{} // closed when one more round has ended
 }
@@ -59,7 +59,7 @@ type Beat struct {
 // Beat returns where appends stand.
 func (j *Journal) Beat() Beat {
 	j.mu.Lock()
-	b := Beat{Accepted: j.mu.stats.Bytes, Rolled: j.rolledLocked(), Syncing: j.mu.leading, Short: j.gate.Short() || j.gate.LacksLarge() > 0}
+	b := Beat{Accepted: j.mu.stats.Bytes, Rolled: j.rolledLocked(), Syncing: j.mu.leading, Short: j.gate.Short() || j.gate.LacksLarge() > 0 || j.gate.Watched()}
 	b.Urgent = j.mu.closing || b.Rolled > easyRolled
 	j.mu.Unlock()
 	b.Next = j.beat.Reached(j.beat.At() + 1)

@@ -160,15 +160,14 @@ func (j *Journal) Roominess() int64 {
 
 // YieldToPacks removes a free file if that gives the disk the room back that new files leave to packs. Otherwise appends would take every file that a
 // cut frees, while the packs grow, until there is no room for the next cut.
-func (j *Journal) YieldToPacks() error {
+func (j *Journal) YieldToPacks() {
 	if j.cfg.Room == nil || j.HasBudget() {
-		return nil
+		return
 	}
 	j.holdMeta()
 	defer j.releaseMeta()
 	var short *budget.Error
 	if n := len(j.files.free); n > 0 && errors.As(j.cfg.Room.Look(0, j.leaves(0)), &short) && short.Lacks() <= j.files.free[n-1].Size() {
-		return j.dropFreeLocked()
+		_ = j.dropFreeLocked() // a file that cannot be removed is used again
 	}
-	return nil
 }
