@@ -14,6 +14,7 @@ type kept struct {
 	stream *stream
 	batch  *batch // of the record
 	seq    uint64
+	unsure bool // its record was trimmed and never uploaded, and the store was restored since: it may not know whose the record was
 }
 
 // Newest returns the last record that is known to have been accepted, 0 when there is
@@ -39,7 +40,7 @@ func (o *Oracle) Keep(s *stream, seq uint64, at string) {
 		i := o.leastWanted()
 		o.kept = slices.Delete(o.kept, i, i+1)
 	}
-	o.kept = append(o.kept, &kept{at, s, b, seq})
+	o.kept = append(o.kept, &kept{at: at, stream: s, batch: b, seq: seq})
 }
 
 // leastWanted is the place to forget: the oldest but for those behind records that were
@@ -129,7 +130,7 @@ func (k *kept) judge(r *resumption) *Violation {
 	began := r.next > k.seq+1
 	switch {
 	case errors.Is(r.err, ErrDiverged):
-		if !other && !r.lost || began {
+		if !other && !r.lost && !k.unsure || began {
 			return violation("place-refused", "stream %q: the place behind record %d is refused, and nothing has changed there: %v",
 				k.stream.name, k.seq, r.err)
 		}

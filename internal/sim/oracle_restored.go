@@ -259,6 +259,7 @@ func (o *Oracle) AdoptRestored(got *restored) {
 		if k.seq > k.stream.durable {
 			k.batch.lost = true
 		}
+		k.unsure = k.unsure || k.seq < k.stream.first && k.seq > k.stream.uploaded
 	}
 }
 
