@@ -11,7 +11,7 @@ import (
 func TestTheRowAboutAppendsWithoutEnd(t *testing.T) {
 	budget, run, first := lastingBudget, lastingRun, firstBytes
 	t.Cleanup(func() { lastingBudget, lastingRun, firstBytes = budget, run, first })
-	lastingBudget, lastingRun, firstBytes = 16<<20, 20*time.Millisecond, 4<<20
+	lastingBudget, lastingRun, firstBytes = 16<<20, 300*time.Millisecond, 4<<20
 	for _, c := range lasting() {
 		for name, open := range map[string]contestant{"ours": c.ours, "the other": c.other} {
 			s, err := open(t.TempDir(), c.work)
