@@ -39,7 +39,7 @@ func (rt *route) weight(r *http.Request) int {
 	}
 	weight := 1 + bytes/(requestBytes/4)
 	if rt.talks {
-		weight += 3
+		weight += 7
 	}
 	return weight
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"runtime/debug"
 	"sync"
 
 	"github.com/aof2/aof/internal/fsys"
@@ -38,17 +39,22 @@ type Listener struct {
 	taken chan struct{}
 	end   func() error
 	done  chan struct{}
+	roomy int // connections of HTTP/2 may stay open without need
 }
+
+// memoryEach is how much of the memory limit there is for each connection that stays. An idle one of HTTP/2 holds a sixteenth of that, which nothing counts.
+const memoryEach = 1 << 20
 
 // Limit returns a listener for so many connections, and for fewer where the process may open few files.
 func Limit(l net.Listener, most int) *Listener {
 	done := make(chan struct{})
-	return &Listener{l, make(chan struct{}, min(most, Connections())), sync.OnceValue(func() error { close(done); return l.Close() }), done}
+	return &Listener{l, make(chan struct{}, min(most, Connections())), sync.OnceValue(func() error { close(done); return l.Close() }), done, int(min(debug.SetMemoryLimit(-1)/memoryEach, math.MaxInt32))}
 }
 
 // Ease ends a connection with the answer that is about to begin, where few others can come: or they would wait for those that are kept without need.
+// One of HTTP/2 ends when its other requests have, if there are more connections than the memory limit of the process has room for.
 func (l *Listener) Ease(w http.ResponseWriter, r *http.Request) {
-	if r.ProtoMajor == 1 && len(l.taken) > cap(l.taken)/8*7 {
+	if open := len(l.taken); r.ProtoMajor == 1 && open > cap(l.taken)/8*7 || r.ProtoMajor == 2 && open > l.roomy {
 		w.Header().Set("Connection", "close")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"runtime/debug"
 	"testing"
 	"testing/synctest"
 )
@@ -25,6 +26,21 @@ type endless struct{ net.Listener }
 
 func (endless) Accept() (net.Conn, error) { c, _ := net.Pipe(); return c, nil }
 func (endless) Close() error              { return nil }
+
+// Idle connections of HTTP/2 hold buffers, so a process with little memory keeps few.
+func TestLittleMemoryKeepsFewConnections(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(64 << 20))
+	l := Limit(endless{}, 200)
+	for open := 1; open <= 65; open++ {
+		if _, err := l.Accept(); err != nil {
+			t.Fatal(err)
+		}
+		w := httptest.NewRecorder()
+		if l.Ease(w, &http.Request{ProtoMajor: 2}); (w.Header().Get("Connection") == "close") != (open > 64) {
+			t.Errorf("with %d connections, the answer has %v", open, w.Header())
+		}
+	}
+}
 
 func TestAListenerWaitsForAPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

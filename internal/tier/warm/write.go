@@ -274,10 +274,13 @@ func (w *writer) flush() error {
 	return w.err
 }
 
+// largestAhead is the largest frame that is compressed beside others. Each of these takes a copy, and three times as much again.
+const largestAhead = 1 << 20
+
 // frame compresses, compares and writes a frame, or has others do that while the next ones are made.
 func (w *writer) frame(src []byte) error {
 	w.frames, w.within = append(w.frames, w.within), packs.Places{}
-	if w.calm != nil && mostAhead() > 1 && w.calm() {
+	if w.calm != nil && mostAhead() > 1 && len(src) <= largestAhead && w.calm() {
 		return w.begin(src)
 	}
 	err := w.catchUp(0)
