@@ -60,7 +60,7 @@ type settings struct {
 	out     string // for the report
 }
 
-// The short run's numbers: five minutes on the project's machine.
+// The short run's numbers: a quarter of an hour on the project's machine.
 const (
 	quickPairs   = 5
 	quickSeconds = 0.15
@@ -74,7 +74,7 @@ func parse(args []string) (settings, error) {
 	flags.StringVar(&s.beside, "beside", "", "only cells whose reference or other log has this in its name")
 	flags.StringVar(&s.against, "against", "", "compare with the log of this commit instead, by default in the rows "+againstRows)
 	flags.BoolVar(&s.plots, "plots", true, "also draw the rate against the number of writers and of streams")
-	flags.BoolVar(&s.quick, "quick", false, "a look in five minutes: records of 1 KiB, few and short pairs")
+	flags.BoolVar(&s.quick, "quick", false, "a look in a quarter of an hour: records of 1 KiB, few and short pairs")
 	flags.IntVar(&s.pairs, "pairs", 20, "interleaved pairs of a cell; a verdict needs 20")
 	flags.Float64Var(&s.seconds, "seconds", 0.5, "seconds of one run of one side")
 	flags.StringVar(&s.dir, "dir", os.TempDir(), "directory for the files, on the disk to measure; some 10 GB")
