@@ -24,7 +24,7 @@ func WithNewTable(r io.ReaderAt, size int64, put func([]byte) error) error {
 	var frame, content, entries []byte
 	frames := int64(0)
 	for left := size; left > TableBytes(frames); left -= int64(len(frame)) {
-		isNote := false
+		var isNote bool
 		if frame, isNote, err = nextFrame(in, frame[:0], min(left, maxStored(MaxFrameBytes))); err != nil {
 			return fmt.Errorf("frame %d: %w", frames, err)
 		}
