@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"math"
 	"slices"
+	"time"
 )
 
 // The head of a bucket is its one mutable object, under the key "owner". It says which store owns the bucket and what
@@ -17,8 +18,10 @@ import (
 //	10 u16 reserved    0
 //	12 u32 required    features without which the bucket cannot be understood: 1, packs may have placed frames;
 //	                   2, decisions and snapshots may be of version 2;
-//	                   4, lives say where they begin, and the body ends with a place
-//	16 u32 optional    features that may be ignored; none yet
+//	                   4, lives say where they begin, and the body has a reach;
+//	                   8, the body has a lease; 16, the body has a chain
+//	16 u32 optional    features that may be ignored: 1, records are uploaded within a second unless the owner is told
+//	                   otherwise
 //	20 u32 body offset 96
 //	24 [16] store      the id of the store
 //	40 [16] taker      the life that wrote this head
@@ -35,26 +38,35 @@ import (
 // can be told from a damaged one.
 //
 //	body      snapshot | former snapshot | number of old keys u32 | old keys |
-//	          number of missing packs u32 | their ids u64 | number of decisions u32 | decisions | reach u64
+//	          number of missing packs u32 | their ids u64 | number of decisions u32 | decisions |
+//	          reach u64 | lease | chain
 //	snapshot  claim u64 | number u64 | size u64 | checksum (CRC64-NVME) u64 | last decision in it u64; all 0 for none
 //	old key   claim u64 | number u64
 //	decision  length u32 | encoded decision
+//	lease     length in milliseconds u64 | given back u8, 0 or 1 | name | address
+//	name      length u32 | text; the same for address
+//	chain     claim u64 | first name u64 | end u64, 0 while the chain is open
 //
 // The decisions follow the snapshot without a gap. Without a snapshot, the first is the store's first. Old keys are
 // those of snapshots that are no longer needed. They stay listed until they are known to be deleted, and neither of the
 // two snapshots is among them. Missing packs are uploaded according to the decisions, but have no objects: they could
 // not be read when they were to be put again. Their ids ascend. reach is a place among the records of all streams. If
 // the local store is lost, no record up to reach is lost: the bucket has it, or the decisions say that it can no longer
-// be read. Without feature 4 there is no reach.
+// be read. Reach, lease and chain are there only with their features.
 const (
 	headMagic   = "AOF2OWN\x00"
 	headVersion = 1
 	headReaches = 4
-	headNeeds   = 1 | 2 | headReaches // all required features there are
+	headLeased  = 8
+	headChained = 16
+	headNeeds   = 1 | 2 | headReaches // the required features of every head that is written
+	headKnown   = headNeeds | headLeased | headChained
+	headPrompt  = 1 // an optional feature
 
 	headVersionAt  = 8
 	headReservedAt = 10
 	headRequiredAt = 12
+	headOptionalAt = 16
 	headOffsetAt   = 20
 	headStoreAt    = 24
 	headTakerAt    = 40
@@ -71,6 +83,13 @@ const (
 	idBytes          = 8
 	countBytes       = 4
 	reachBytes       = 8
+	chainBytes       = 24
+	maxLeaseBytes    = 8 + 1 + 2*(countBytes+MaxLeaseText)
+
+	// MaxLeaseText is the most bytes of the name in a lease, and of the address.
+	MaxLeaseText = 255
+	// MaxLease is the longest lease.
+	MaxLease = 24 * time.Hour
 
 	// MaxInlineBytes is what the decisions in a head may take together.
 	MaxInlineBytes = 64 << 10
@@ -79,7 +98,8 @@ const (
 	// maxMissing is how many missing packs a head lists: those with the lowest ids.
 	maxMissing = 1024
 	// maxHeadBytes bounds what is read as a head. Every decision takes a length and at least one byte.
-	maxHeadBytes = headBodyAt + 2*snapshotRefBytes + 3*countBytes + reachBytes + maxOld*oldKeyBytes + maxMissing*idBytes + (1+countBytes)*MaxInlineBytes + headCRCBytes
+	maxHeadBytes = headBodyAt + 2*snapshotRefBytes + 3*countBytes + reachBytes + maxOld*oldKeyBytes +
+		maxMissing*idBytes + (1+countBytes)*MaxInlineBytes + maxLeaseBytes + chainBytes + headCRCBytes
 )
 
 var (
@@ -107,6 +127,26 @@ type Head struct {
 	Missing   []uint64      // packs to be put again
 	Decisions [][]byte      // encoded, the first is Snapshot.Seq + 1
 	Reach     uint64        // see Bucket.Reaches
+
+	Lease  Lease // zero for none
+	Chain  Chain // zero if the bucket has never had a tail
+	Prompt bool  // the bucket was begun by a version that uploads within a second by default
+}
+
+// Lease is the term for which the owner of a bucket takes appends after each put of the head.
+type Lease struct {
+	Length    time.Duration // whole milliseconds
+	GivenBack bool          // the owner has closed its store, and another machine may take over at once
+	Name      string        // of the owner's machine
+	Address   string        // where clients reach the owner; may be empty
+}
+
+// Chain names the objects of the tail that a restore reads: those of one claim, from First on. Package tail has their
+// format.
+type Chain struct {
+	Claim uint64
+	First uint64 // at least 1
+	End   uint64 // the first name that does not count; 0 while the life with Claim may add objects
 }
 
 // SnapshotKey names a snapshot in a bucket. No key is used twice.
@@ -155,7 +195,10 @@ func (h *Head) Encode(dst []byte) []byte {
 	b := dst[start:]
 	copy(b, headMagic)
 	le.PutUint16(b[headVersionAt:], headVersion)
-	le.PutUint32(b[headRequiredAt:], headNeeds)
+	le.PutUint32(b[headRequiredAt:], h.required())
+	if h.Prompt {
+		le.PutUint32(b[headOptionalAt:], headPrompt)
+	}
 	le.PutUint32(b[headOffsetAt:], headBodyAt)
 	copy(b[headStoreAt:], h.Store[:])
 	copy(b[headTakerAt:], h.Taker[:])
@@ -181,8 +224,43 @@ func (h *Head) Encode(dst []byte) []byte {
 	for _, d := range h.Decisions {
 		dst = append(le.AppendUint32(dst, uint32(len(d))), d...)
 	}
-	dst = le.AppendUint64(dst, h.Reach)
+	dst = h.Chain.encode(h.Lease.encode(le.AppendUint64(dst, h.Reach)))
 	return le.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
+}
+
+// required returns the features that a version has to know to understand the head.
+func (h *Head) required() uint32 {
+	bits := uint32(headNeeds)
+	if h.Lease != (Lease{}) {
+		bits |= headLeased
+	}
+	if h.Chain != (Chain{}) {
+		bits |= headChained
+	}
+	return bits
+}
+
+func (l Lease) encode(dst []byte) []byte {
+	if l == (Lease{}) {
+		return dst
+	}
+	le := binary.LittleEndian
+	dst = append(le.AppendUint64(dst, uint64(l.Length.Milliseconds())), 0)
+	if l.GivenBack {
+		dst[len(dst)-1] = 1
+	}
+	for _, text := range []string{l.Name, l.Address} {
+		dst = append(le.AppendUint32(dst, uint32(len(text))), text...)
+	}
+	return dst
+}
+
+func (c Chain) encode(dst []byte) []byte {
+	if c == (Chain{}) {
+		return dst
+	}
+	le := binary.LittleEndian
+	return le.AppendUint64(le.AppendUint64(le.AppendUint64(dst, c.Claim), c.First), c.End)
 }
 
 // DecodeHead is the inverse of Encode. The head keeps nothing of b. The error is ErrMalformed or ErrVersion.
@@ -208,9 +286,17 @@ func DecodeHead(b []byte) (Head, error) {
 	for range r.count(countBytes + 1) {
 		h.Decisions = append(h.Decisions, slices.Clone(r.take(r.count(1))))
 	}
-	if le.Uint32(b[headRequiredAt:])&headReaches != 0 {
+	required := le.Uint32(b[headRequiredAt:])
+	if required&headReaches != 0 {
 		h.Reach = r.fixed64()
 	}
+	if required&headLeased != 0 {
+		h.Lease = r.lease()
+	}
+	if required&headChained != 0 {
+		h.Chain = r.chain(h.Claim)
+	}
+	h.Prompt = le.Uint32(b[headOptionalAt:])&headPrompt != 0
 	why := r.why
 	if why == "" && len(r.rest) > 0 {
 		why = "bytes behind the end"
@@ -238,7 +324,7 @@ func checkHeadEnvelope(b []byte) error {
 	if v := le.Uint16(b[headVersionAt:]); v != headVersion {
 		return fmt.Errorf("version %d: %w", v, ErrVersion)
 	}
-	if bits := le.Uint32(b[headRequiredAt:]); bits&^headNeeds != 0 {
+	if bits := le.Uint32(b[headRequiredAt:]); bits&^headKnown != 0 {
 		return fmt.Errorf("features %#x: %w", bits, ErrVersion)
 	}
 	if le.Uint16(b[headReservedAt:]) != 0 || le.Uint32(b[headOffsetAt:]) != headBodyAt {
@@ -337,4 +423,24 @@ func (r *headReader) snapshot() SnapshotRef {
 	}
 	ref.Size, ref.Checksum, ref.Seq = int64(size), r.fixed64(), r.fixed64()
 	return ref
+}
+
+func (r *headReader) lease() Lease {
+	ms, given := r.fixed64(), r.take(1)
+	l := Lease{Length: time.Duration(ms) * time.Millisecond, GivenBack: string(given) == "\x01"}
+	l.Name, l.Address = string(r.take(r.count(1))), string(r.take(r.count(1)))
+	long := max(len(l.Name), len(l.Address)) > MaxLeaseText
+	if r.why == "" && (ms == 0 || ms > uint64(MaxLease.Milliseconds()) || given[0] > 1 || long) {
+		r.why = "an impossible lease"
+	}
+	return l
+}
+
+// chain reads the chain of a head under claim.
+func (r *headReader) chain(claim uint64) Chain {
+	c := Chain{Claim: r.fixed64(), First: r.fixed64(), End: r.fixed64()}
+	if r.why == "" && (c.Claim == 0 || c.Claim > claim || c.First == 0 || c.End != 0 && c.End < c.First) {
+		r.why = "an impossible chain"
+	}
+	return c
 }

@@ -6,7 +6,9 @@ import (
 	"hash/crc32"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/aof2/aof/test/kit/golden"
 )
@@ -42,6 +44,39 @@ func TestTheHeadIsWrittenAsItWasAgreed(t *testing.T) {
 	}
 }
 
+// pairedHead has a lease and a chain.
+func pairedHead() Head {
+	h := sampleHead()
+	h.Lease = Lease{Length: 15 * time.Second, GivenBack: true, Name: "logs-1", Address: "https://logs-1:7070"}
+	h.Chain, h.Prompt = Chain{Claim: 0x0000000200000001, First: 4, End: 7}, true
+	return h
+}
+
+func TestLeaseAndChainAreRequiredOnlyOnceUsed(t *testing.T) {
+	plain, h := sampleHead(), pairedHead()
+	if got := plain.Encode(nil)[headRequiredAt]; got != headNeeds {
+		t.Errorf("a head without them requires %#x", got)
+	}
+	b := golden.Hex(t, "head-paired", h.Encode(nil))
+	if back, err := DecodeHead(b); err != nil || !reflect.DeepEqual(back, h) || b[headRequiredAt] != headKnown {
+		t.Errorf("it is read as %+v, %v, and requires %#x", back, err, b[headRequiredAt])
+	}
+	for name, spoil := range map[string]func(*Head){
+		"a lease without a length": func(h *Head) { h.Lease.Length = 0 },
+		"a lease of a year":        func(h *Head) { h.Lease.Length = 365 * MaxLease },
+		"a long name":              func(h *Head) { h.Lease.Name = strings.Repeat("n", MaxLeaseText+1) },
+		"a chain of a later claim": func(h *Head) { h.Chain.Claim = h.Claim + 1 },
+		"a chain without a first":  func(h *Head) { h.Chain.First = 0 },
+		"an end before the first":  func(h *Head) { h.Chain.End = 3 },
+	} {
+		h := pairedHead()
+		spoil(&h)
+		if _, err := DecodeHead(h.Encode(nil)); !errors.Is(err, ErrMalformed) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestADamagedHeadIsToldFromANewerOne(t *testing.T) {
 	h := sampleHead()
 	good := h.Encode(nil)
@@ -59,13 +94,13 @@ func TestADamagedHeadIsToldFromANewerOne(t *testing.T) {
 	}
 	for name, at := range map[string]int{"version": headVersionAt, "required": headRequiredAt} {
 		b := bytes.Clone(good)
-		b[at] = 8
+		b[at] = 32
 		if _, err := DecodeHead(sealed(b)); !errors.Is(err, ErrVersion) {
 			t.Errorf("another %s: %v", name, err)
 		}
 	}
 	b := bytes.Clone(good)
-	b[headRequiredAt+4] = 1 // optional
+	b[headOptionalAt] = 2
 	if back, err := DecodeHead(sealed(b)); err != nil || !reflect.DeepEqual(back, h) {
 		t.Errorf("an optional feature: %v", err)
 	}
@@ -115,7 +150,8 @@ func TestAHeadThatCannotBeIsMalformed(t *testing.T) {
 }
 
 func TestTheLargestHeadIsRead(t *testing.T) {
-	h := sampleHead()
+	h := pairedHead()
+	h.Lease.Name, h.Lease.Address = strings.Repeat("n", MaxLeaseText), strings.Repeat("a", MaxLeaseText)
 	h.Numbered, h.Old, h.Missing, h.Decisions = 1000, nil, nil, nil
 	for n := range uint64(maxMissing) {
 		h.Missing = append(h.Missing, n+1)
@@ -154,7 +190,7 @@ func FuzzDecodeHead(f *testing.F) {
 			return
 		}
 		again := h.Encode(nil)
-		if b[headRequiredAt] != headNeeds { // of an earlier format
+		if b[headRequiredAt]&headNeeds != headNeeds { // of an earlier format
 			return
 		}
 		copy(again[headRequiredAt+4:], b[headRequiredAt+4:headOffsetAt])
