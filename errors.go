@@ -54,7 +54,7 @@ var (
 	ErrUnavailable = ctxerr.Sentinel("aof: the bucket is not available")
 	// ErrFenced: the bucket belongs to another store, because that store has taken it or
 	// because it never was this one's. This store no longer changes the bucket;
-	// everything local still works.
+	// everything local still works. With Options.Lease, only reads do.
 	ErrFenced = ctxerr.Sentinel("aof: the bucket is not this store's")
 	// ErrStale: the program that has the store open has removed a file that the View
 	// relies on. Call Inspect again. In the view of a bucket: a cursor is ahead of the bucket.
@@ -94,6 +94,8 @@ const (
 	BlockHydration
 	// BlockTail: there is no further record yet.
 	BlockTail
+	// BlockLease: it is not known to be this machine's turn. Its lease has run out, or it follows another machine.
+	BlockLease
 )
 
 // String is the kind in one word.
@@ -109,6 +111,8 @@ func (k BlockKind) String() string {
 		return "hydration"
 	case BlockTail:
 		return "tail"
+	case BlockLease:
+		return "lease"
 	}
 	return "unknown"
 }

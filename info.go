@@ -175,6 +175,10 @@ const (
 	EventHydrated  EventKind = "hydrated"  // a pack was brought back to the disk
 	EventErased    EventKind = "erased"    // the object of a dropped pack was deleted
 	EventFenced    EventKind = "fenced"    // the bucket belongs to another store; this one no longer changes it
+	EventWaiting   EventKind = "waiting"   // Open waits for this machine's turn; Detail says for which machine
+	EventTookOver  EventKind = "took-over" // this machine has taken over from another
+	EventLapsed    EventKind = "lapsed"    // the lease has run out, and appends wait for the bucket
+	EventRenewed   EventKind = "renewed"   // the lease holds again
 	EventSnapshot  EventKind = "snapshot"  // a catalog snapshot was written
 	EventPoisoned  EventKind = "poisoned"  // a write or sync failed; unacknowledged records move to a new file
 	EventReadOnly  EventKind = "read-only" // the store accepts no more appends

@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math"
@@ -96,7 +97,19 @@ type Options struct {
 	// after Open. With 0, records are uploaded when their hot file is full, which can take weeks. It needs Cold.
 	//
 	// An upload ends the open hot file, and takes two puts or more. Close does not upload: call Upload before it.
+	// With a Lease, 0 means a second, and Close does upload.
 	UploadEvery time.Duration
+	// Lease lets several machines share the bucket: one leads, and another takes over by itself when the leader is gone.
+	// While the bucket is unreachable for longer than the lease, the leader takes no appends, because another machine
+	// may have taken over. With 0, the store goes on without its bucket, and nothing takes over by itself.
+	//
+	// Open returns when it is this machine's turn: see [Turn]. That is about a lease and a tenth after the leader has
+	// died, and within two seconds after it has closed its store. The leader's lease counts, not that of the waiting
+	// machine. A lease lasts from a second to a day, and needs Cold. The leader puts a small object three times a lease.
+	Lease time.Duration
+	// Name tells this machine from the others that share the bucket; "" means the name of the host. Address is where
+	// clients reach this machine, and may be empty. Each has at most 255 bytes. They are used only with a Lease.
+	Name, Address string
 
 	// NewBucket lets an empty bucket replace the previous one, if that was lost, is to be
 	// abandoned, or was taken by a restore. Everything is uploaded again. Set it for one life only:
@@ -238,7 +251,7 @@ func (o *Options) withDefaults() (Options, error) {
 	if c.LocalAge != 0 && c.Cold == nil {
 		return c, invalidf("LocalAge %v removes records that are also in a bucket, but there is no bucket; set Cold, or leave LocalAge 0", c.LocalAge)
 	}
-	if err := c.checkUploadEvery(); err != nil {
+	if err := cmp.Or(c.fillLease(), c.checkUploadEvery()); err != nil {
 		return c, err
 	}
 	if err := c.Retention.check("Retention"); err != nil {
@@ -317,6 +330,7 @@ func (o *Options) checkSigns() error {
 		{"HotBudget", o.HotBudget},
 		{"WarmBudget", o.WarmBudget},
 		{"UploadEvery", int64(o.UploadEvery)},
+		{"Lease", int64(o.Lease)},
 		{"LocalAge", int64(o.LocalAge)},
 		{"DeletedAge", int64(o.DeletedAge)},
 		{"CloseTimeout", int64(o.CloseTimeout)},

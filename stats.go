@@ -20,7 +20,7 @@ func (s *Store) Stats() Stats {
 		Sealed: s.events.count(EventSealed), Recycled: s.events.count(EventRecycled), Snapshots: s.coordinator.Snapshots(),
 		WouldBlock: map[BlockKind]uint64{
 			BlockAdmission: j.BlockedAdmission, BlockRollover: j.BlockedRollover, BlockFlush: j.BlockedFlush,
-			BlockHydration: s.fetches.started.Load(), BlockTail: s.fetches.tails.Load(),
+			BlockHydration: s.fetches.started.Load(), BlockTail: s.fetches.tails.Load(), BlockLease: j.BlockedLapsed,
 		},
 		Waiting: j.Waiting, AppendTime: histogram(&s.appendTime), Events: s.events.all(),
 		Queues: queues(s.coordinator.Queues()), Turns: s.coordinator.Turns(), MoverTurns: s.coordinator.Mover().Turns(),

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"sync"
 	"time"
@@ -13,13 +12,11 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/coordinator"
 	"github.com/aof2/aof/internal/ctxerr"
-	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/locator"
 	"github.com/aof2/aof/internal/memory"
 	"github.com/aof2/aof/internal/metric"
-	"github.com/aof2/aof/internal/snapshot"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
 )
@@ -32,13 +29,11 @@ const (
 
 // Store is an open directory of streams. Any number of goroutines may call its methods.
 type Store struct {
-	dir         string
-	opts        Options
-	fs          fsys.FS
-	ownFS       bool
+	dir  string
+	opts Options
+	site
 	room        *budget.Disk // fs, counting the space of all files but packs
 	warmRoom    *budget.Disk // fs, counting the space of packs
-	lock        fsys.Held
 	journal     *journal.Journal
 	ledger      *ledger.Ledger
 	tier        *warm.Tier
@@ -46,6 +41,7 @@ type Store struct {
 	locator     *locator.Locator
 	coordinator *coordinator.Coordinator
 	uploads     *uploads // nil if nothing is uploaded
+	leading     *leading // nil without a lease
 	recovery    Recovery
 	unread      []string // hot files in which Open met damage and that the journal does not know
 	inherited   uint64   // the newest hot file that was sealed before Open
@@ -62,110 +58,6 @@ type Store struct {
 		streams map[uint32]*Stream // handles that were given out, by ordinal
 		closed  bool
 	}
-}
-
-// Open opens the store in dir, and creates directory and store if they do not exist, unless
-// Options.MustExist is set. It holds the directory's lock until the store is closed.
-//
-// Opening reads the end of the journal, not its history, and writes to no hot file; the first
-// append does that. Damaged records do not prevent it: see Recovery.
-//
-// The errors to act on are *LockedError, ErrCorrupt (the store's own files are so damaged that the
-// end of the journal cannot be found), ErrVersion and ErrInvalid. If ctx ends, Open stops after the
-// file it is reading.
-func Open(ctx context.Context, dir string, opts *Options) (*Store, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, ctxerr.Error(ctx)
-	}
-	o, err := opts.withDefaults()
-	if err != nil {
-		return nil, err
-	}
-	s := &Store{dir: dir, opts: o, fs: o.FS}
-	s.mu.streams = make(map[uint32]*Stream)
-	s.events = newEventFeed(&s.opts)
-	s.fetches = newFetchPool(maxFetches, maxRemoteFetches)
-	if err := s.open(ctx); err != nil {
-		return nil, errors.Join(openError(dir, err), s.giveUp())
-	}
-	s.opts.warnOfUnits()
-	return s, nil
-}
-
-func (s *Store) open(ctx context.Context) error {
-	if s.fs == nil {
-		fsy, err := openDir(s.dir, !s.opts.MustExist)
-		if s.opts.MustExist && errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%w: there is no such directory, and the store has to exist", ErrNotFound)
-		}
-		if err != nil {
-			return err
-		}
-		s.fs, s.ownFS = fsy, true
-	}
-	there, err := lookForStore(s.fs)
-	if err != nil {
-		return err
-	}
-	if s.opts.MustExist && !there {
-		return fmt.Errorf("%w: the directory holds no store, and the store has to exist", ErrNotFound)
-	}
-	note := lockNote(s.opts.Now())
-	lock, err := awaitLock(ctx, s.fs, note, s.opts.LockWait)
-	if err != nil {
-		return err
-	}
-	s.lock = lock
-	guarded := fsys.Guard(s.fs, lock)
-	if s.room, err = budget.New(guarded, s.opts.HotBudget, budget.WhoAsks, ".", journal.Dir, snapshot.Dir); err != nil {
-		return err
-	}
-	if s.warmRoom, err = budget.New(guarded, s.opts.WarmBudget, budget.Everybody, warm.Dir); err != nil {
-		return err
-	}
-	l, err := load(ctx, source{fs: s.room, packs: s.warmRoom, lock: lock, note: note}, &s.opts, loadToOpen, s.events)
-	if err != nil {
-		return err
-	}
-	s.journal, s.ledger, s.recovery, s.tier, s.cold, s.locator = l.journal, l.ledger, l.report, l.tier, l.cold, l.locator
-	s.unread = unread(s.journal, s.recovery.Damage) // before any hot file is recycled
-	s.ledger.Read(func(c *catalog.Catalog) { s.inherited = c.LastFile() })
-	s.coordinator = coordinator.New(coordinator.Config{
-		FS: s.room, Journal: s.journal, Ledger: s.ledger, Warm: s.tier, WarmRoom: s.warmRoom, HotOnly: s.opts.HotOnly, Merge: mergeOf(s.opts.FS), SliceHolds: sliceHolds(s.opts.FS), MostUncut: uncutOf(s.opts.FS), LocalAge: s.opts.LocalAge, DeletedAge: s.opts.deletedAge(), Retain: s.opts.retain(), Store: l.store, Snapshots: l.snapshots, Event: s.acted, Yield: yieldsOf(s.fs),
-		Bucket: l.bucket(s.room, &s.opts), MoveEvent: s.events.mover,
-	})
-	if !s.recovery.Clean && !keepsNames(s.fs) {
-		s.recovery.Notes = append(s.recovery.Notes, noNames)
-	}
-	s.streamed = &streamFeed{journal: s.journal, tell: s.events.emitStream}
-	s.events.aside = func(e Event) { s.streamed.add(journal.Ticket{}, e) }
-	s.journal.WantsFirst(true)
-	s.uploads = newUploads(s)
-	s.journal.Start()
-	s.coordinator.Start()
-	s.uploads.start()
-	for _, d := range s.recovery.Damage {
-		s.events.damage(KnownDamage{Damage: d}, s.events.emit)
-	}
-	if !s.recovery.Clean && !s.recovery.Fresh || len(s.recovery.Damage) > 0 {
-		s.events.emit(Event{
-			Kind: EventRecovered, Err: s.recovery.ReadOnly,
-			Detail: fmt.Sprintf("end at %s:%d, %d torn bytes, %d damaged ranges", s.recovery.TailFile, s.recovery.TailEnd, s.recovery.Torn, len(s.recovery.Damage)),
-		})
-	}
-	return nil
-}
-
-// giveUp releases the lock and the store's own file system, after a failed open or at Close.
-func (s *Store) giveUp() error {
-	var errs []error
-	if s.lock != nil {
-		errs = append(errs, s.lock.Close())
-	}
-	if s.ownFS {
-		errs = append(errs, s.fs.Close())
-	}
-	return errors.Join(errs...)
 }
 
 // newStream returns the handle of a stream that is to be created, and a function that builds the decision to create it.
@@ -422,9 +314,10 @@ func (s *Store) Options() Options {
 // stop.
 func (s *Store) OnEvent(told func(Event)) (stop func()) { return s.events.tell(told) }
 
-// Writable returns nil if the store accepts appends. Otherwise it returns the reason: ErrClosed, ErrReadOnly, or a
-// *FullError as long as no background work of the store may make room. If only large appends are refused,
-// FullError.Fits says which size still fits. Writable is for health checks; an append needs no such check.
+// Writable returns nil if the store accepts appends. Otherwise it returns the reason: ErrClosed, ErrReadOnly, a
+// *FullError as long as no background work of the store may make room, and with a lease WouldBlock(BlockLease) or
+// ErrFenced. If only large appends are refused, FullError.Fits says which size still fits. Writable is for health
+// checks; an append needs no such check.
 func (s *Store) Writable() error {
 	if err := s.use(context.Background()); err != nil {
 		return err
@@ -456,36 +349,6 @@ func (s *Store) fits(err error) error {
 
 // Recovery says what Open found.
 func (s *Store) Recovery() Recovery { return s.recovery }
-
-// Close refuses new calls, waits up to CloseTimeout for accepted records to become durable, ends every wait and every
-// goroutine, and releases the directory. If it returns nil, everything accepted is durable. It cannot interrupt a
-// system call in progress, and waits for it. A second Close returns the same result.
-func (s *Store) Close() error {
-	s.closeOnce.Do(func() { s.closeErr = s.close() })
-	return s.closeErr
-}
-
-func (s *Store) close() error {
-	s.mu.Lock()
-	s.mu.closed = true
-	s.mu.Unlock()
-	s.uploads.stop()
-	s.coordinator.Stop()
-	if s.cold != nil {
-		_ = s.cold.Close() // ends the reads that wait for the bucket; Close never fails
-	}
-	s.fetches.stop()
-	// Appends continue until the journal closes. So the journal gets a CloseTimeout of its own, however long the steps
-	// before it have taken.
-	leaving, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
-	s.coordinator.LastSnapshot(leaving)
-	cancel()
-	ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
-	defer cancel()
-	err := s.journal.Close(ctx)
-	s.streamed.end()
-	return errors.Join(translate(err), s.tier.Close(), s.giveUp())
-}
 
 // use refuses calls on a closed store or with a context that has ended.
 func (s *Store) use(ctx context.Context) error {

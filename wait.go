@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/lease"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/packs"
@@ -76,6 +77,7 @@ func (s *Store) refusal(err error) error {
 
 var blockKinds = map[journal.Block]BlockKind{
 	journal.Admission: BlockAdmission, journal.Rollover: BlockRollover, journal.Flush: BlockFlush,
+	journal.Lapsed: BlockLease,
 }
 
 // waitsFor returns the kind of block that a refused append has to wait for, and whether waiting can help.
@@ -156,6 +158,8 @@ func translate(err error) error {
 		return &DisplacedError{Name: lost.Name, What: lost.What}
 	}
 	for _, pair := range []struct{ inner, public error }{
+		{lease.ErrLost, ErrFenced},
+		{lease.ErrRunOut, ErrClosed},
 		{journal.ErrClosed, ErrClosed},
 		{warm.ErrClosed, ErrClosed},
 		{cold.ErrClosed, ErrClosed},

@@ -10,6 +10,7 @@ const (
 	Rollover  Block = iota + 1 // no prepared file
 	Flush                      // as much as allowed is accepted and not durable
 	Admission                  // budget or disk have no room for another file
+	Lapsed                     // the lease has run out
 )
 
 // BlockError refuses a call that had no effect. Trying again is worthwhile once Mark has reached Target.
@@ -23,6 +24,7 @@ func (e *BlockError) Error() string { return "journal: " + blocks[e.Block] }
 
 // blocks are the texts of the reasons. They may stand in a log, as the reason why nothing is uploaded for now.
 var blocks = [...]string{
+	Lapsed: "the lease has run out",
 	"nothing is waited for",
 	"the next hot file is not ready yet",
 	"waits until what was accepted is on the disk",

@@ -93,7 +93,7 @@ type Gate struct {
 	looked mark.Mark // counts the keeper's looks that a caller has waited for: see NextLook
 
 	facts
-	blocked [Admission + 1]uint64 // counts the answers that told to wait, by Block
+	blocked [Lapsed + 1]uint64 // counts the answers that told to wait, by Block
 }
 
 // facts are all that answers depend on, beside the counts of the marks.

@@ -15,7 +15,8 @@ import (
 func (j *Journal) admitsAtOnceLocked(l *Lane, n int64) bool {
 	m := &j.mu
 	return j.gate.Phase() == admit.Active && !m.closing && m.fatal == nil && m.line.head == nil && !l.gone &&
-		!m.slot.forDecisions && m.unflushed+n <= j.cfg.MaxUnflushed && j.readyLocked() > 1 && m.slot.fits(n, true)
+		!m.slot.forDecisions && m.unflushed+n <= j.cfg.MaxUnflushed && j.readyLocked() > 1 && m.slot.fits(n, true) &&
+		!m.leaving
 }
 
 // admitLocked finds room for n bytes of the lane, or says why there is none. w is the caller's entry in the line, or
@@ -32,7 +33,7 @@ func (j *Journal) admitLocked(l *Lane, n int64, w *Waiter) error {
 // The cases are in order of precedence.
 func (j *Journal) findRoomLocked(l *Lane, n int64, w *Waiter) error {
 	switch {
-	case j.mu.closing:
+	case j.mu.closing, j.mu.leaving && l.isStream():
 		return ErrClosed
 	case j.mu.fatal != nil:
 		return j.mu.fatal

@@ -10,9 +10,13 @@ import (
 // usualFrame is the least frame size that Refuses and Largest assume for an append.
 const usualFrame = 1 << 10
 
-// Refuses returns why appends are refused: the journal is read-only, or there is no room and none is being made. It
-// asks on behalf of a stream that has no frame in the slot yet. Store.Writable reports the answer.
+// Refuses returns why appends are refused: the journal is read-only, the lease does not hold, or there is no room and
+// none is being made. It asks on behalf of a stream that has no frame in the slot yet. Store.Writable reports the
+// answer.
 func (j *Journal) Refuses() error {
+	if err := j.leaseRefuses(); err != nil {
+		return err
+	}
 	j.mu.Lock()
 	fatal := j.mu.fatal
 	takes := j.activeLocked() && j.fitsSlotLocked(newLane(math.MaxUint32, 1), max(j.mu.refusedBytes, usualFrame))

@@ -59,6 +59,11 @@ func (e *MismatchError) Error() string { return fmt.Sprintf("journal: the next r
 // The records are copied. If mayLead is set and no goroutine leads, the ticket obliges the caller to
 // Wait with a context that cannot end. w is the caller's entry in the line, nil if it has none.
 func (j *Journal) TryAppend(l *Lane, b Batch, mayLead bool, w *Waiter) (Ticket, error) {
+	if j.lease != nil {
+		if err := j.leaseRefuses(); err != nil {
+			return Ticket{}, err
+		}
+	}
 	n := b.Length()
 	var now int64
 	if !j.clock.shared {
@@ -118,6 +123,11 @@ func (j *Journal) TryAppend(l *Lane, b Batch, mayLead bool, w *Waiter) (Ticket, 
 // asks for no further attempt until there may be more room: its worker would ask for ever. The caller calls TellClock
 // when it holds no mutex.
 func (j *Journal) TryDecide(payloads [][]byte, background bool, accepted func(), durable func()) (t Ticket, err error) {
+	if !background {
+		if err := j.leaseRefuses(); err != nil {
+			return Ticket{}, err
+		}
+	}
 	n := int64(0)
 	for _, p := range payloads {
 		n += segment.FrameLength(1, int64(len(p)))
@@ -126,6 +136,9 @@ func (j *Journal) TryDecide(payloads [][]byte, background bool, accepted func(),
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	l := j.mu.lanes[0]
+	if !background && j.mu.leaving {
+		return Ticket{}, ErrClosed
+	}
 	if !background && j.gate.Phase() == admit.Tidying && !j.mu.closing && j.mu.fatal == nil {
 		return Ticket{}, j.gate.NextAttempt(Rollover)
 	}

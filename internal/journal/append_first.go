@@ -40,6 +40,9 @@ func (j *Journal) TryBegin(payloads [][]byte, ordinal uint32, b Batch) (l *Lane,
 // may not use the reserve for decisions. decided is the ticket of the last decision, and appended that of the records.
 // The caller calls TellClock when it holds no mutex.
 func (j *Journal) TryBoth(payloads [][]byte, l *Lane, b Batch, w *Waiter) (decided, appended Ticket, err error) {
+	if err := j.leaseRefuses(); err != nil {
+		return Ticket{}, Ticket{}, err
+	}
 	size := b.Length()
 	// admitLocked counts one frame of one stream
 	room := size + segment.IndexBound(1+len(payloads), 2) - segment.IndexBound(1, 1)

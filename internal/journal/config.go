@@ -111,6 +111,7 @@ const (
 	Rollover  = admit.Rollover
 	Flush     = admit.Flush
 	Admission = admit.Admission
+	Lapsed    = admit.Lapsed
 )
 
 var (

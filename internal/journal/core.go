@@ -18,6 +18,7 @@ type core struct {
 	Records *read.Records // reads and verifies the records of all streams
 
 	cfg     Config
+	lease   Lease         // nil if there is none
 	epoch   uint64        // of every frame of this life
 	view    bool          // nothing is locked and nothing may be written: files can change underneath
 	changed mark.Mark     // counts up whenever the coordinator may have something to do
@@ -40,6 +41,7 @@ type core struct {
 		writing      *round  // the round that the leader has taken; nil between rounds
 		leading      bool    // a goroutine leads, or has been asked to
 		wantsFirst   bool    // records are refused with ErrFirst
+		leaving      bool    // see RefuseCallers
 		closing      bool    // no more frames are taken
 		stopped      bool    // no more rounds are led
 		fatal        error   // why no more frames are taken, for good

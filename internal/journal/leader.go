@@ -60,7 +60,7 @@ func (ld *leader) lead(own *round) {
 			led = true
 			return
 		}
-		err := ld.commitHere(r)
+		err := ld.commitLeased(r)
 		ld.settle(r, err)
 		if r == own && ld.handOver() {
 			led = true

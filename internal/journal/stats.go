@@ -31,6 +31,7 @@ type Stats struct {
 	Prepared, Reused               uint64
 	Files                          int
 	FileBytes                      int64
+	BlockedLapsed                  uint64
 	BlockedRollover                uint64
 	BlockedFlush, BlockedAdmission uint64
 	Waiting                        int   // appends in the line
@@ -43,6 +44,7 @@ func (j *Journal) Stats() Stats {
 	defer j.mu.Unlock()
 	s := j.mu.stats
 	s.Unflushed, s.Syncs = j.mu.unflushed, j.leader.syncs.Load()
+	s.BlockedLapsed = j.gate.Blocked(Lapsed)
 	s.BlockedRollover, s.BlockedFlush, s.BlockedAdmission = j.gate.Blocked(Rollover), j.gate.Blocked(Flush), j.gate.Blocked(Admission)
 	s.Files = len(j.mu.files) + len(j.mu.prepared)
 	s.Waiting = j.mu.line.waiters.Len()

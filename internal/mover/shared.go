@@ -11,6 +11,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/lease"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/notes"
@@ -49,9 +50,10 @@ type Config struct {
 type Bucket struct {
 	Packs *cold.Tier
 	Head  *cold.Bucket
-	Usage *Usage      // counts reads; nil if reading hydrates nothing
-	Anew  bool        // an empty bucket may replace the previous one
-	Home  *notes.Home // nil if the store was never elsewhere
+	Usage *Usage        // counts reads; nil if reading hydrates nothing
+	Anew  bool          // an empty bucket may replace the previous one
+	Home  *notes.Home   // nil if the store was never elsewhere
+	Lease *lease.Keeper // nil without a lease
 }
 
 // Event is something the mover did to the bucket, or could not do.

@@ -89,7 +89,7 @@ func (u *uploader) put(pack uint64, state catalog.PackFile) (gone bool, err erro
 	if err != nil {
 		return false, u.unreadable(pack, err)
 	}
-	err = u.Bucket.Packs.Upload(u.ctx, locator.Object(pack, state), leased{p})
+	err = u.Bucket.Packs.Upload(u.ctx, locator.Object(pack, state), outgoing{p, u.shared})
 	if errors.Is(err, errGivenUp) {
 		return true, nil // dropped since
 	}

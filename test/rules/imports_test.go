@@ -54,7 +54,7 @@ var importTable = map[string]row{
 	"aoftest":           {code: []string{".", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
 	"": {
 		code: []string{
-			"internal/memory", "internal/backup", "internal/shipped", "internal/coordinator", "internal/mover", "internal/pace", "internal/notes", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/packs", "internal/inspect", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
+			"internal/lease", "internal/memory", "internal/backup", "internal/shipped", "internal/coordinator", "internal/mover", "internal/pace", "internal/notes", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/packs", "internal/inspect", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
 		},
 		tests: []string{".", "aoftest", "object/objecttest", "test/kit"},
 	},
@@ -80,9 +80,13 @@ var importTable = map[string]row{
 		code:  []string{"internal/journal", "internal/catalog", "internal/mark"},
 		tests: []string{"test/kit/barestore"},
 	},
+	"internal/lease": {
+		code:  []string{"internal/tier/cold", "internal/mark", "object"},
+		tests: []string{"object/objecttest"},
+	},
 	"internal/mover": {
 		code: []string{
-			"internal/shipped",
+			"internal/shipped", "internal/lease",
 			"internal/pace", "internal/locator", "internal/retention", "internal/ledger", "internal/journal", "internal/catalog", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/notes", "internal/packs", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
 		},
 		tests: []string{"test/kit/livestore", "object/objecttest"},

@@ -52,6 +52,8 @@ type Bucket struct {
 	objects object.Store
 	random  func() uint64
 	taker   [16]byte
+	tenancy Tenancy
+	wire    wire
 
 	// Used by the goroutine that claims and ships.
 	store   [16]byte
@@ -60,8 +62,6 @@ type Bucket struct {
 	head    Head // as it was last seen in the bucket
 	version string
 	taken   bool
-	fenced  error
-	serial  uint64               // the last serial that a put was tried with
 	put     uint64               // the last snapshot number that a put was tried with
 	gone    map[SnapshotKey]bool // old snapshots that are deleted, and still listed
 	silent  time.Time            // no snapshot is deleted before then, because a delete got no answer
@@ -97,6 +97,7 @@ type State struct {
 // NewBucket returns a bucket that has not been looked at. The values of random must not repeat from life to life.
 func NewBucket(objects object.Store, random func() uint64) *Bucket {
 	b := &Bucket{objects: objects, random: random, gone: map[SnapshotKey]bool{}}
+	b.wire.token, b.wire.pending = make(chan struct{}, 1), map[uint64]func(){}
 	binary.LittleEndian.PutUint64(b.taker[:8], random())
 	binary.LittleEndian.PutUint64(b.taker[8:], random()|1) // zero is none
 	return b
@@ -116,7 +117,8 @@ func (b *Bucket) Look(ctx context.Context) (Head, error) {
 }
 
 func (b *Bucket) look(ctx context.Context) (h Head, version string, err error) {
-	err = reread(func() error { h, version, err = b.lookOnce(ctx); return err })
+	once := func(ctx context.Context) error { h, version, err = b.lookOnce(ctx); return err }
+	err = reread(func() error { return b.promptly(ctx, once) })
 	return h, version, err
 }
 
@@ -178,8 +180,8 @@ func (b *Bucket) readSnapshot(ctx context.Context, ref SnapshotRef) ([]byte, err
 // The upper half of a claim counts claims; the lower one is chosen at random, so that two copies of one directory never
 // take the bucket under the same number, and each of them can tell the other's head from its own.
 func (b *Bucket) Claim(ctx context.Context, known Standing) (claim, after uint64, err error) {
-	if b.fenced != nil {
-		return 0, 0, b.fenced
+	if err := b.fenced(); err != nil {
+		return 0, 0, err
 	}
 	b.store, b.known = known.Store, known
 	h, version, err := b.look(ctx)
@@ -202,6 +204,9 @@ func (b *Bucket) Claim(ctx context.Context, known Standing) (claim, after uint64
 		b.mu.state.Others = version != "" && known.strange(&h) != ""
 	}
 	b.mu.Unlock()
+	if h.Store != known.Store { // see mayFollow
+		after = 0
+	}
 	return b.next(max(h.Claim, known.claim())), after, nil
 }
 
@@ -226,14 +231,20 @@ func (h *Head) old(k SnapshotKey) {
 // land writes next over the present head. errMoved says that the bucket has another head, from which this life may go
 // on. ErrFenced says that the head is another life's. After any other error it is not known whether next will arrive.
 func (b *Bucket) land(ctx context.Context, next Head) error {
-	b.serial = max(b.serial, b.head.Serial) + 1
-	if next.Serial = b.serial; b.taken {
+	if err := b.wire.acquire(ctx); err != nil {
+		return err
+	}
+	defer b.wire.release()
+	if err := b.catchUp(); err != nil {
+		return err
+	}
+	if next.Serial, next.Lease = b.head.Serial, b.tenancy.Lease; b.taken {
 		next.Missing = slices.Clone(b.missing)
 		if !b.untold {
 			next.Place = b.place()
 		}
 	}
-	info, err := b.objects.Put(ctx, headKey, object.Bytes(next.Encode(nil)), object.PutOptions{IfAbsent: b.version == "", IfMatch: b.version})
+	info, err := b.putHead(ctx, &next, b.version)
 	switch {
 	case err == nil:
 		b.adopt(next, info.Version)
@@ -263,7 +274,7 @@ func (b *Bucket) resolve(ctx context.Context, serial uint64, put error) error {
 		b.adopt(h, version)
 		return errMoved
 	case b.taken:
-		return b.fence(fmt.Sprintf("it is under claim %016x, and this life took it with %016x", h.Claim, b.head.Claim))
+		return b.deposed(&h, b.head.Claim)
 	}
 	if b.force && !object.Refused(put) { // the bucket may have been this life's in between
 		return b.fence(fmt.Sprintf("it is under claim %016x, which was taken at the same time as this was tried", h.Claim))
@@ -275,12 +286,13 @@ func (b *Bucket) resolve(ctx context.Context, serial uint64, put error) error {
 	return errMoved
 }
 
-// adopt records h, which this life wrote, as the head in the bucket.
+// adopt records h, which this life wrote, as the head in the bucket. The caller holds the token.
 func (b *Bucket) adopt(h Head, version string) {
 	if !b.taken {
 		b.put = h.Numbered
 	}
 	b.head, b.version, b.taken = h, version, true
+	b.wire.landed(&h, version)
 	for k := range b.gone {
 		if !slices.Contains(h.Old, k) {
 			delete(b.gone, k)
@@ -294,10 +306,10 @@ func (b *Bucket) adopt(h Head, version string) {
 
 // usable says why nothing can be shipped.
 func (b *Bucket) usable() error {
-	if b.fenced == nil && !b.taken {
-		return ErrNotTaken
+	if err := b.fenced(); err != nil || b.taken {
+		return err
 	}
-	return b.fenced
+	return ErrNotTaken
 }
 
 // Holds checks that the bucket that this life has taken is there and still its own. If another life has taken it, the
@@ -308,7 +320,7 @@ func (b *Bucket) Holds(ctx context.Context) error {
 	}
 	h, err := b.Look(ctx)
 	if err == nil && (h.Store != b.store || h.Claim != b.head.Claim) {
-		return b.fence(fmt.Sprintf("it is under claim %016x, and this life took it with %016x", h.Claim, b.head.Claim))
+		return b.deposed(&h, b.head.Claim)
 	}
 	return err
 }

@@ -166,10 +166,10 @@ func (w *world) settle(l *life) {
 		return
 	}
 	w.lives = slices.DeleteFunc(w.lives, func(x *life) bool { return x == l })
-	if l.bucket.fenced != nil {
+	if l.bucket.fenced() != nil {
 		l.d.over = true
 	}
-	w.note("%s: the life ends (dead %v, fenced %v)", l.d.name, l.dead, l.bucket.fenced)
+	w.note("%s: the life ends (dead %v, fenced %v)", l.d.name, l.dead, l.bucket.fenced())
 }
 
 func (l *life) decide() {
@@ -339,8 +339,8 @@ func (w *world) step() {
 	l.grant <- f
 	w.settle(l)
 	w.check()
-	if l.bucket.fenced != nil && !l.restore && w.takers[w.last.Taker].d == l.d {
-		w.fail("%s is fenced from what it has itself: %v", l.d.name, l.bucket.fenced)
+	if l.bucket.fenced() != nil && !l.restore && w.takers[w.last.Taker].d == l.d {
+		w.fail("%s is fenced from what it has itself: %v", l.d.name, l.bucket.fenced())
 	}
 }
 

@@ -66,6 +66,12 @@ func (b *Bucket) mayBegin(missing error) error {
 
 // mayFollow says why this life may not take over a head that another life wrote.
 func (b *Bucket) mayFollow(h *Head) error {
+	if !b.mayReplace(h) {
+		return ErrAlive
+	}
+	if b.tenancy.Replaces != nil && h.LastSeq() == 0 { // the owner died in its first Open, so its store is unknown
+		return nil
+	}
 	if h.Store != b.store {
 		return fmt.Errorf("%w: it is store %x's, and this is store %x; give each store a bucket or prefix of its own", ErrOtherStore, h.Store, b.store)
 	}
@@ -76,6 +82,11 @@ func (b *Bucket) mayFollow(h *Head) error {
 		return b.fence(why)
 	}
 	return nil
+}
+
+// mayReplace reports whether the tenancy allows to take the bucket by replacing h.
+func (b *Bucket) mayReplace(h *Head) bool {
+	return b.tenancy.Replaces == nil || h.Is(b.tenancy.Replaces)
 }
 
 // turn is the upper half of a claim, which counts claims.
@@ -90,9 +101,12 @@ func (b *Bucket) fence(why string) error {
 	if b.known.Parted {
 		do = "give this one a bucket of its own; if the original is gone, `aof upload --adopt` or AdoptBucket makes this one its successor"
 	}
-	b.fenced = fmt.Errorf("%w: %s; local records stay readable, and nothing more is uploaded; %s, and then the bucket loses the records that this directory does not have", ErrFenced, why, do)
+	err := fmt.Errorf("%w: %s; local records stay readable, and nothing more is uploaded; %s, and then the bucket loses the records that this directory does not have", ErrFenced, why, do)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.mu.state.Fenced = b.fenced
-	return b.fenced
+	b.mu.state.Fenced = err
+	return err
 }
+
+// fenced is why this life may not change the bucket any more, or nil.
+func (b *Bucket) fenced() error { return b.State().Fenced }

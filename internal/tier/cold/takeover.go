@@ -12,8 +12,8 @@ import (
 // Take takes the bucket with the number that Claim returned. Until it has succeeded it may be called again.
 func (b *Bucket) Take(ctx context.Context, claim, epoch uint64) error {
 	for range maxTries {
-		if b.fenced != nil || b.taken {
-			return b.fenced
+		if err := b.fenced(); err != nil || b.taken {
+			return err
 		}
 		next := b.successor()
 		next.Store, next.Taker, next.Claim, next.Epoch = b.store, b.taker, claim, max(epoch, next.Epoch)
@@ -25,14 +25,17 @@ func (b *Bucket) Take(ctx context.Context, claim, epoch uint64) error {
 }
 
 // TakeOver takes the bucket for a store that is to be restored from it. The life that had the bucket is fenced from
-// then on. TakeOver returns the new head. The errors to tell apart are those of Look. After any error, a retry needs a
-// new Bucket: this one may have had the bucket for a moment, and lost it.
+// then on. TakeOver returns the new head. The errors to tell apart are ErrAlive and those of Look. After any error, a
+// retry needs a new Bucket: this one may have had the bucket for a moment, and lost it.
 func (b *Bucket) TakeOver(ctx context.Context) (Head, error) {
 	b.force = true
 	for range maxTries {
 		h, version, err := b.look(ctx)
 		if err != nil {
 			return Head{}, err
+		}
+		if !b.mayReplace(&h) {
+			return Head{}, ErrAlive
 		}
 		b.head, b.version, b.store = h, version, h.Store
 		next := b.successor()
@@ -48,7 +51,9 @@ func (b *Bucket) TakeOver(ctx context.Context) (Head, error) {
 
 // Release forgets what this life knows of the bucket, even that another life has taken it. Claim looks at it anew.
 func (b *Bucket) Release() {
-	b.fenced, b.taken = nil, false
+	b.wire.token <- struct{}{}
+	defer b.wire.release()
+	b.taken, b.wire.version = false, ""
 	b.head, b.version, b.put, b.gone = Head{}, "", 0, map[SnapshotKey]bool{}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -61,8 +66,8 @@ func (b *Bucket) Release() {
 // may be called again.
 func (b *Bucket) Adopt(ctx context.Context, claim, epoch, seq uint64, snapshot []byte) error {
 	for range maxTries {
-		if b.fenced != nil || b.taken {
-			return b.fenced
+		if err := b.fenced(); err != nil || b.taken {
+			return err
 		}
 		ref := SnapshotRef{
 			SnapshotKey: SnapshotKey{Claim: claim, Number: max(b.head.Numbered, b.put) + 1},

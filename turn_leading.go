@@ -1,0 +1,180 @@
+package aof
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/aof2/aof/internal/coordinator"
+	"github.com/aof2/aof/internal/ctxerr"
+	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/lease"
+	"github.com/aof2/aof/internal/mover"
+	"github.com/aof2/aof/internal/tier/cold"
+)
+
+// leading is the part of a store that holds its lease. The methods that Open and Close call do nothing if it is nil.
+type leading struct {
+	store    *Store
+	replaces *cold.Head // see cold.Tenancy
+	keeper   *lease.Keeper
+
+	tookOver time.Time
+	from     string
+
+	drains  bool  // Close was called
+	lacking error // why the bucket may lack something after drain
+}
+
+// lead opens a store and takes its bucket. After an error the store is closed, and the lock is still held.
+func (l *leading) lead(ctx context.Context, s *Store) error {
+	l.store, s.leading = s, l
+	if err := s.open(ctx); err != nil {
+		return err
+	}
+	err := l.take(ctx)
+	if err != nil {
+		_ = s.close() // no caller has appended
+	}
+	return err
+}
+
+// keep puts journal and bucket under the lease, before the journal starts.
+func (l *leading) keep(b *mover.Bucket) {
+	if l == nil {
+		return
+	}
+	s := l.store
+	l.keeper = lease.Keep(b.Head, lease.Config{
+		Lease: s.opts.lease(), Replaces: l.replaces, Now: s.opts.Now, Lost: s.journal.Depose, Tell: l.tell,
+	})
+	b.Lease = l.keeper
+	s.journal.Under(l.keeper)
+}
+
+func (l *leading) start() {
+	if l != nil {
+		l.keeper.Start()
+	}
+}
+
+// take returns when the bucket is this life's, and knows the store.
+func (l *leading) take(ctx context.Context) error {
+	s, m := l.store, l.store.uploads.mover
+	acted, changed := s.coordinator.Acted(), l.keeper.Changed()
+	before := acted.At()
+	s.journal.GetReady()
+	m.Lead()
+	for {
+		act, move, change := acted.At(), m.Moved().At(), changed.At()
+		status := l.keeper.Status()
+		if m.Leads() && status.Left > 0 {
+			return nil
+		}
+		again, unready := s.coordinator.Hinders(before, coordinator.Activate)
+		failure := m.LastFailure()
+		if errors.As(failure, new(*journal.BlockError)) { // the mover goes on once there is room
+			failure = nil
+		}
+		if err := cmp.Or(m.Fenced(), s.journal.Err(), failure, unready); err != nil {
+			return err
+		}
+		select {
+		case <-acted.Reached(act + 1):
+		case <-m.Moved().Reached(move + 1):
+		case <-changed.Reached(change + 1):
+		case <-again:
+		case <-s.journal.Failed():
+		case <-ctx.Done():
+			return ctxerr.Error(ctx)
+		}
+	}
+}
+
+// moved ends the lease if an event says that the mover has stopped for good. Another machine can do better then.
+func (l *leading) moved(e mover.Event) {
+	if l != nil && mover.IsFenced(e.Err) {
+		l.keeper.Lose(e.Err)
+	}
+}
+
+// tell reports a change of the lease.
+func (l *leading) tell(now lease.Status) {
+	s := l.store
+	switch {
+	case now.Lost != nil:
+		if s.uploads.mover.Fenced() == nil { // otherwise the mover has reported it
+			s.events.emit(Event{Kind: EventFenced, Err: translate(now.Lost)})
+		}
+	case now.Lapsed:
+		why := cmp.Or(now.Trouble, errors.New("the bucket has not answered in time, or this machine has slept"))
+		s.events.emit(Event{Kind: EventLapsed, Err: fmt.Errorf(
+			"%w: the lease of %v has run out, and appends wait until it is renewed: %w", ErrUnavailable, s.opts.Lease, why)})
+	default:
+		s.uploads.mover.Retry()
+		s.events.emit(Event{Kind: EventRenewed, Detail: "the lease holds again, and appends go on"})
+	}
+}
+
+func (l *leading) turn() Turn {
+	o, changed := &l.store.opts, l.keeper.Changed()
+	next := changed.Reached(changed.At() + 1)
+	now := l.keeper.Status()
+	t := Turn{
+		Lease: o.Lease, Leads: true, Lapsed: now.Lapsed, Left: now.Left, Leader: o.Name, Address: o.Address,
+		TookOver: l.tookOver, From: l.from, Changed: next,
+	}
+	if now.Lost != nil {
+		t.Leads, t.Lost = false, translate(now.Lost)
+		t.Lease, t.Leader, t.Address = now.By.Length, now.By.Name, now.By.Address
+	}
+	return t
+}
+
+// drain refuses further appends, and uploads the accepted ones.
+func (l *leading) drain() {
+	if l == nil || l.keeper.Status().Lost != nil {
+		return
+	}
+	s := l.store
+	s.journal.RefuseCallers()
+	ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
+	defer cancel()
+	passed, err := s.uploads.all(ctx)
+	l.drains, l.lacking = true, errors.Join(append(passed, err)...)
+}
+
+// closing ends the waits for the lease, which would keep the store's goroutines from ending.
+func (l *leading) closing() {
+	if l != nil {
+		l.store.journal.RefuseCallers()
+		l.keeper.Closing()
+	}
+}
+
+// stop ends the renewals, once the journal is closed. It gives the lease back if the bucket has everything. Otherwise
+// this machine has a lease's time to come back, and to go on with what only it has.
+func (l *leading) stop(durable bool) {
+	if l == nil {
+		return
+	}
+	l.keeper.Stop()
+	if !l.drains || l.keeper.Status().Lost != nil {
+		return
+	}
+	s, err := l.store, l.lacking
+	if err == nil && !durable {
+		err = errors.New("the journal was not closed cleanly")
+	}
+	if err == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
+		defer cancel()
+		err = translate(l.keeper.GiveBack(ctx))
+	}
+	if err != nil {
+		s.events.emit(Event{Kind: EventFailed, Err: fmt.Errorf(
+			"the lease is not given back, so another machine takes over only when it has run out: %w", err)})
+	}
+}
