@@ -2,6 +2,7 @@ package aofclient
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -33,7 +34,8 @@ func (st *Stream) Append(ctx context.Context, recs ...[]byte) (aof.Seq, error) {
 // is a *LostError, because it may have done so with these records. Options.SoleWriter lets the server tell.
 //
 // With aof.AckBucket, the errors of WaitInBucket come with the seq. The wait also ends if the server is restarted:
-// it may have been restored, and have other records at these seqs.
+// it may have been restored, and have other records at these seqs. With a pair and Options.SoleWriter, it goes on at
+// the next leader. aof.ErrDiverged then says that the takeover has taken the records back, and nothing is appended.
 func (st *Stream) AppendBatch(ctx context.Context, b *aof.Batch) (aof.Seq, error) {
 	if b == nil {
 		b = &aof.Batch{}
@@ -71,7 +73,9 @@ func (st *Stream) append(ctx context.Context, l *load) (aof.Seq, error) {
 		st.lane.leave(l)
 	}
 	if l.err == nil && l.ack == aof.AckBucket {
-		if err := l.wait.share(ctx); err != nil {
+		if err := l.wait.share(ctx); errors.As(err, new(*takenBackError)) {
+			return 0, err
+		} else if err != nil {
 			last := l.first + aof.Seq(l.records) - 1
 			return l.first, &aof.UnsettledError{First: l.first, Last: last, Durable: true, Err: err}
 		}

@@ -17,6 +17,16 @@
 // [Options.SoleWriter] such appends are sent again, and are there once. The appends after it wait until the server answers: a proxy in front of
 // one that is being restarted leaves only those in doubt that were on their way.
 //
+// # A pair
+//
+// With the addresses of both machines, the client finds the leader, and the next one after a takeover. Calls wait
+// meanwhile, and readers go on at the other machine. While requests are under way, the client asks each machine about
+// once a second whether it leads. So a machine that hangs holds them until the other one has taken over, and at most
+// three seconds longer. An append that was on its way then has lost its answer.
+//
+// A takeover may take back records that the bucket did not have. With [Options.SoleWriter] and [aof.AckBucket], an
+// append is there once if it returns no error, also across a takeover. See docs/pair.md.
+//
 // # What differs from package aof
 //
 //   - What has to ask the server takes a context, such as [Reader.Seek] and [Stream.Begin].
@@ -92,6 +102,7 @@ type Client struct {
 	others  *http.Client
 	met     atomic.Bool // the server has answered
 	link    link
+	pair    *pair // nil with one address
 
 	life  context.Context // ends with Close
 	end   context.CancelCauseFunc
@@ -103,6 +114,7 @@ type Client struct {
 
 // New returns a client for the server at an address: https://logs.example, http://127.0.0.1:4637, or one with a path, if the handler is
 // mounted below it. unix:DIR is the socket in the directory of a store, which needs no token. nil Options are the zero value.
+// The machines of a pair have commas between their addresses: https://logs-1.example,https://logs-2.example.
 //
 // New sends nothing. Calls wait for a server that cannot be reached yet: see Options.FirstWait.
 func New(address string, o *Options) (*Client, error) {
@@ -131,11 +143,13 @@ func New(address string, o *Options) (*Client, error) {
 		c.base = "http://store"
 		dial = func(ctx context.Context, _, _ string) (net.Conn, error) { return conns.DialSocket(ctx, dir) }
 	} else {
-		u, err := url.Parse(address)
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-			return nil, fmt.Errorf("%w: the address of a server is one such as https://logs.example or unix:DIR, not %q", aof.ErrInvalid, address)
+		all, err := parseAddresses(address)
+		if err != nil {
+			return nil, err
 		}
-		c.base = strings.TrimSuffix(u.String(), "/")
+		if c.base = all[0].base.String(); len(all) > 1 {
+			c.pair = &pair{c: c, machines: all, current: all[0], attempts: map[*attendance]struct{}{}}
+		}
 	}
 	if c.o.HTTP != nil {
 		own := *c.o.HTTP
@@ -188,6 +202,9 @@ func (c *Client) Close() error {
 	c.mu.Unlock()
 	c.end(ctxerr.Because(aof.ErrClosed))
 	c.calls.Wait()
+	if c.pair != nil {
+		c.pair.stop()
+	}
 	if c.o.HTTP == nil {
 		c.changes.CloseIdleConnections()
 		c.others.CloseIdleConnections()

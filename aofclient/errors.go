@@ -78,7 +78,7 @@ type behindError struct {
 func (e *behindError) Error() string { return fmt.Sprintf("aof: stream %q: %s", e.Stream, e.why()) }
 
 func (e *behindError) why() string {
-	return fmt.Sprintf("the server lacks records %d..%d, which it had acknowledged to this client: its store was put back from an older copy, or the stream was deleted and made again. Nothing was appended; the next append goes on at record %d",
+	return fmt.Sprintf("the server lacks records %d..%d, which it had acknowledged to this client: another machine took over without them, its store was put back from an older copy, or the stream was deleted and made again. Nothing was appended; the next append goes on at record %d",
 		e.Next, e.known, e.Next)
 }
 
@@ -240,7 +240,11 @@ func retryAfter(res *http.Response) time.Duration {
 // foreign is an answer that no aof server gives.
 func foreign(rq *request, res *http.Response) error {
 	text, _ := io.ReadAll(io.LimitReader(res.Body, 300)) // as far as it comes
-	detail := fmt.Sprintf("%s %s was not answered by an aof server, but with %s", rq.method, rq.url.Redacted(), res.Status)
+	asked := rq.url
+	if rq.at != nil && res.Request != nil {
+		asked = res.Request.URL
+	}
+	detail := fmt.Sprintf("%s %s was not answered by an aof server, but with %s", rq.method, asked.Redacted(), res.Status)
 	for _, name := range []string{"Server", "Location", "Content-Type"} {
 		if value := res.Header.Get(name); value != "" {
 			detail += fmt.Sprintf(", %s: %.200s", name, value)
@@ -255,8 +259,10 @@ func foreign(rq *request, res *http.Response) error {
 // refused is a problem that the server has told of.
 func (rq *request) refused(p *problem) *failure {
 	e := &AnswerError{Status: p.Status, Kind: p.Kind, Detail: p.Detail, err: rq.typed(p)}
-	f := &failure{err: e, passes: p.Retry, reached: p.Kind != "starting" && p.Kind != "closing"}
+	f := &failure{err: e, passes: p.Retry, reached: true}
 	switch p.Kind {
+	case "starting", "closing", "not-leader":
+		f.reached, f.follows = false, true
 	case "full", "unavailable": // as the store says it, which has waited already
 		f.passes = false
 	case "mismatch":
@@ -272,7 +278,7 @@ func (rq *request) refused(p *problem) *failure {
 var kinds = map[string]error{
 	"would-block": aof.ErrWouldBlock, "closing": aof.ErrClosed, "locked": aof.ErrLocked, "stale": aof.ErrStale, "unavailable": aof.ErrUnavailable,
 	"fenced": aof.ErrFenced, "read-only": aof.ErrReadOnly, "not-found": aof.ErrNotFound, "exists": aof.ErrExists, "invalid": aof.ErrInvalid,
-	"too-large": aof.ErrTooLarge, "version": aof.ErrVersion,
+	"too-large": aof.ErrTooLarge, "version": aof.ErrVersion, "not-leader": aof.ErrWouldBlock,
 }
 
 // typed is the error of package aof that the store returned on the other side; nil if it was none.

@@ -18,6 +18,8 @@ import (
 // WaitInBucket returns when the bucket has record seq, as in package aof. The token needs the right to append.
 // If the wait ends early, the error is an *aof.UnsettledError, whose Durable says whether the record is known to be
 // durable. aof.ErrInvalid: the server has no bucket, or is too old, or has not accepted such a record.
+//
+// After a takeover, seq may name another record than the one that was appended. AppendBatch with aof.AckBucket tells.
 func (st *Stream) WaitInBucket(ctx context.Context, seq aof.Seq) error {
 	w := &bucketWait{st: st, first: seq, last: seq}
 	err := w.poll(ctx)
@@ -42,6 +44,52 @@ type bucketWait struct {
 	turn        chan struct{} // full while one of the callers asks for all; it guards the fields below
 	durable     bool          // the server has answered
 	answer      bucketAnswer  // the last one
+	again       *request      // the append, if the next leader of a pair can be asked to repeat it
+	verdict     error         // of that leader, if it lacks the records and cannot take them
+}
+
+// newBucketWait is the wait behind an append that the server has answered.
+func newBucketWait(st *Stream, rq *request, first, last aof.Seq, answer bucketAnswer) *bucketWait {
+	w := &bucketWait{st: st, first: first, last: last, turn: make(chan struct{}, 1), durable: true, answer: answer}
+	if rq.repeats && st.c.pair != nil {
+		w.again = rq
+	}
+	return w
+}
+
+// takenBackError says that the new leader of a pair does not have records which were durable at the former one.
+type takenBackError struct{ aof.DivergedError }
+
+func (e *takenBackError) Error() string { return fmt.Sprintf("aof: stream %q: %s", e.Stream, e.Why) }
+
+// Unwrap is the error of package aof.
+func (e *takenBackError) Unwrap() error { return &e.DivergedError }
+
+// acrossTakeover is poll, and goes on at the next leader. That leader says whether it has the same records at these
+// seqs, and appends them if they are next.
+func (w *bucketWait) acrossTakeover(ctx context.Context) error {
+	for rest := (pause{}); w.verdict == nil; {
+		err := w.poll(ctx)
+		if w.again == nil || !errors.Is(err, aof.ErrClosed) && !errors.Is(err, aof.ErrFenced) {
+			return err
+		}
+		if rest.wait(ctx, 0, nil) != nil {
+			return inVain(ctx, err)
+		}
+		var answer bucketAnswer
+		err = w.st.c.call(ctx, w.again, &answer)
+		switch {
+		case err == nil:
+			w.answer = answer
+		case w.again.settles(err) && !errors.Is(err, aof.ErrUnsettled):
+			why := fmt.Sprintf("another machine took over before the bucket had records %d..%d: "+
+				"they are not in the stream, and may be appended again", w.first, w.last)
+			w.verdict = &takenBackError{aof.DivergedError{Stream: w.st.name, Seq: w.first, Why: why}}
+		default:
+			return err
+		}
+	}
+	return w.verdict
 }
 
 // share is poll for one of the appends that travelled together.
@@ -49,7 +97,7 @@ func (w *bucketWait) share(ctx context.Context) error {
 	select {
 	case w.turn <- struct{}{}:
 		defer func() { <-w.turn }()
-		return w.poll(ctx)
+		return w.acrossTakeover(ctx)
 	case <-ctx.Done():
 		return ctxerr.Error(ctx)
 	}

@@ -216,7 +216,7 @@ func (f *flight) fly() {
 			}
 		}
 		if err == nil && rq.bucket {
-			f.wait = &bucketWait{ln.st, done.First, done.Last, make(chan struct{}, 1), true, done.bucketAnswer}
+			f.wait = newBucketWait(ln.st, rq, done.First, done.Last, done.bucketAnswer)
 		}
 		f.land(done.First, err)
 		return

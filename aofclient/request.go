@@ -28,6 +28,7 @@ type request struct {
 	cursor  aof.Cursor // that a read goes on from
 	method  string
 	url     *url.URL
+	at      *machine // of a pair, that the attempt goes to
 	accept  string
 	typ     string   // of the body
 	body    [][]byte // whose parts travel end to end; nil is none
@@ -41,6 +42,7 @@ type request struct {
 	prompt  bool     // its answer begins at once, and lasts until hangUp
 	waits   bool     // for what comes. While the server is not reached it does not, so that the answer tells when that is back
 	hangUp  context.CancelFunc
+	leave   func()                     // ends the attempt at a machine of a pair
 	trouble *atomic.Pointer[string]    // what went wrong last, for whoever stops waiting; nil if nobody does
 	take    func(*http.Response) error // reads an answer that is no refusal
 }
@@ -52,6 +54,7 @@ type failure struct {
 	passes  bool // by itself
 	after   time.Duration
 	reached bool   // it was the server that refused, and neither starts nor ends
+	follows bool   // another machine is to be asked: this one follows, starts or ends
 	began   *reach // what the link was when the attempt began
 }
 
@@ -190,11 +193,8 @@ func (c *Client) attempt(ctx context.Context, rq *request) *failure {
 	if ctx.Err() != nil {
 		return &failure{err: ctxerr.Error(ctx)}
 	}
-	began, send := c.link.state.Load(), c.send
-	if rq.prompt {
-		send = c.promptly
-	}
-	f := send(ctx, rq)
+	began := c.link.state.Load()
+	f := c.sendTo(ctx, rq)
 	var answer *AnswerError
 	if f == nil || errors.As(f.err, &answer) && answer.Kind != "" { // and not a proxy in its place
 		c.met.Store(true)
@@ -208,10 +208,46 @@ func (c *Client) attempt(ctx context.Context, rq *request) *failure {
 	return f
 }
 
+// sendTo sends the request to the server, or to the machine of a pair that is best for it.
+func (c *Client) sendTo(ctx context.Context, rq *request) *failure {
+	send := c.send
+	if rq.prompt {
+		send = c.promptly
+	}
+	if c.pair == nil {
+		return send(ctx, rq)
+	}
+	within, at, leave, err := c.pair.attend(ctx)
+	if err != nil {
+		return &failure{err: err}
+	}
+	rq.at, rq.leave = at, leave
+	f := send(within, rq)
+	if f != nil || !rq.prompt {
+		leave()
+	}
+	if f == nil || f.reached {
+		return f
+	}
+	if errors.Is(context.Cause(within), errPassedOver) && errors.As(f.err, new(*unreachableError)) {
+		f.err = unreachable(errPassedOver)
+	}
+	if c.pair.failed(at) && errors.As(f.err, new(*unreachableError)) {
+		f.passes = true
+	}
+	if f.after > 0 && f.follows { // the next search is cheap, and a handover is short
+		f.after = turnPause
+	}
+	return f
+}
+
 // promptly is send for an answer that begins at once and lasts. It gives up a server that takes a connection and then says nothing.
 func (c *Client) promptly(ctx context.Context, rq *request) *failure {
 	within, hangUp := context.WithCancel(ctx)
 	rq.hangUp = hangUp
+	if leave := rq.leave; leave != nil {
+		rq.hangUp = func() { hangUp(); leave() }
+	}
 	late := time.AfterFunc(silence, hangUp)
 	f := c.send(within, rq)
 	inTime := late.Stop()
@@ -230,6 +266,9 @@ func (c *Client) send(ctx context.Context, rq *request) *failure {
 	r := (&http.Request{Method: rq.method, URL: rq.url, Header: http.Header{}}).WithContext(ctx)
 	if rq.waits && c.link.state.Load().sure() {
 		r.URL = with(rq.url, url.Values{"wait": {"40s"}})
+	}
+	if rq.at != nil {
+		r.URL = c.pair.moved(r.URL, rq.at)
 	}
 	if err := c.sign(r); err != nil {
 		return &failure{err: err}

@@ -9,7 +9,8 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// Terms are what a server lets a client do. All fields are zero for a token that is not let in. An older server tells May alone.
+// Terms are what a server lets a client do. Only Server and Role are told to a token that is not let in.
+// An older server tells May alone.
 type Terms struct {
 	// May has the rights of the token for the stream and for the store, such as "read" and "append".
 	May []string
@@ -21,15 +22,23 @@ type Terms struct {
 	Incomplete bool
 	// ReadOnly is why the store was opened read-only, nil if it was not. It matches aof.ErrReadOnly. Only a token that may append is told.
 	ReadOnly error
+	// Server is the address that has answered: of a pair, that of the leader if one leads.
+	Server string
+	// Role is "leads", "follows" or "lapsed" for a machine of a pair, and "" for another server.
+	Role string
 }
 
 // Terms asks what the client may do with a stream, which need not exist. With "" it asks about the store alone. Any token may ask.
 func (c *Client) Terms(ctx context.Context, stream string) (Terms, error) {
 	var who wire.CallerAnswer
-	if err := c.call(ctx, &request{method: http.MethodGet, url: with(c.urlOf("/v1/caller"), url.Values{"stream": {stream}})}, &who); err != nil {
+	rq := &request{method: http.MethodGet, url: with(c.urlOf("/v1/caller"), url.Values{"stream": {stream}})}
+	if err := c.call(ctx, rq, &who); err != nil {
 		return Terms{}, err
 	}
 	t := Terms{May: who.May, MaxRecord: who.MaxRecord, MaxBatch: who.MaxBatch, Incomplete: who.Incomplete}
+	if t.Server, t.Role = c.address, who.Role; rq.at != nil {
+		t.Server = rq.at.base.String()
+	}
 	if who.Waits {
 		t.WhenFull = aof.WaitWhenFull
 	}

@@ -11,22 +11,28 @@ import (
 
 // BucketHas says in one line how far the bucket is behind. It is "" for a store without one.
 func BucketHas(s *aof.Stats) string {
-	what := "everything"
-	switch age := s.OnlyHere.Oldest; {
-	case !s.Bucket:
+	if !s.Bucket {
 		return ""
-	case s.OnlyHere.Records == 0:
-	case age < time.Minute:
-		what += fmt.Sprintf(" up to %.1f s ago", math.Ceil(max(age.Seconds(), 0.1)*10)/10)
-	case age < 2*time.Hour:
-		what += fmt.Sprintf(" up to %.0f min ago", math.Ceil(age.Minutes()))
-	default:
-		what += fmt.Sprintf(" up to %.0f h ago", math.Ceil(age.Hours()))
+	}
+	what := "everything"
+	if s.OnlyHere.Records > 0 {
+		what += " up to " + Ago(s.OnlyHere.Oldest) + " ago"
 	}
 	if s.UploadErr != nil || s.BucketSeen.IsZero() {
 		return what + " has been uploaded, but the bucket does not show now that it is there"
 	}
 	return "the bucket has " + what
+}
+
+// Ago writes how far something is behind. It rounds up.
+func Ago(age time.Duration) string {
+	switch {
+	case age < time.Minute:
+		return fmt.Sprintf("%.1f s", math.Ceil(max(age.Seconds(), 0.1)*10)/10)
+	case age < 2*time.Hour:
+		return fmt.Sprintf("%.0f min", math.Ceil(age.Minutes()))
+	}
+	return fmt.Sprintf("%.0f h", math.Ceil(age.Hours()))
 }
 
 // WaitInBucket is Stream.WaitInBucket for record last. It also fails if damage has taken a record from first on.

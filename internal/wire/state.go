@@ -52,6 +52,8 @@ type Now struct {
 	DiskFree int64     `json:"disk_free,omitempty"`  // bytes that the store may still take there; absent if the disk does not say
 	DiskSize int64     `json:"disk_bytes,omitempty"` // of the whole disk
 
+	Pair *Pair `json:"pair,omitempty"` // absent without a lease
+
 	DiskLacks int64 `json:"disk_lacks,omitempty"` // bytes more that have to be free there for appends to go on
 	Short     bool  `json:"short,omitempty"`      // there is no room for another file of the journal: appends fail, or will when the open one is full
 
