@@ -179,6 +179,7 @@ const (
 	EventTookOver  EventKind = "took-over" // this machine has taken over from another
 	EventLapsed    EventKind = "lapsed"    // the lease has run out, and appends wait for the bucket
 	EventRenewed   EventKind = "renewed"   // the lease holds again
+	EventKept      EventKind = "kept"      // a takeover took back records or decisions of this machine: see ListKept
 	EventSnapshot  EventKind = "snapshot"  // a catalog snapshot was written
 	EventPoisoned  EventKind = "poisoned"  // a write or sync failed; unacknowledged records move to a new file
 	EventReadOnly  EventKind = "read-only" // the store accepts no more appends

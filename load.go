@@ -369,7 +369,7 @@ func lookForStore(fsy fsys.FS) (there bool, err error) {
 		case lockName, journal.Dir, snapshot.Dir, backup.UnfinishedMark, warm.Dir:
 			return true, nil
 		}
-		if !slices.Contains(foreign, e.Name) {
+		if !slices.Contains(foreign, e.Name) && (e.Name != backup.KeptDir || !e.Dir) {
 			other = e.Name
 		}
 	}

@@ -177,6 +177,7 @@ var events = []aof.EventKind{
 	aof.EventRecovered, aof.EventPrepared, aof.EventRolled, aof.EventSealed, aof.EventRecycled, aof.EventCut, aof.EventMerged, aof.EventDropped,
 	aof.EventProbed, aof.EventTaken, aof.EventMoved, aof.EventUploaded, aof.EventEvicted, aof.EventHydrated, aof.EventErased, aof.EventFenced,
 	aof.EventWaiting, aof.EventTookOver, aof.EventLapsed, aof.EventRenewed,
+	aof.EventKept,
 	aof.EventSnapshot, aof.EventPoisoned, aof.EventReadOnly, aof.EventFailed, aof.EventDamage, aof.EventLifecycle, aof.EventUpgraded,
 	aof.EventClock, aof.EventExpired, aof.EventHeld, aof.EventCreated, aof.EventDeleted,
 }

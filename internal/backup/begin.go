@@ -20,6 +20,9 @@ import (
 // UnfinishedMark marks a directory in which a store is being made.
 const UnfinishedMark = "RESTORING"
 
+// KeptDir holds the records that a machine had alone when another took over. A store can begin beside it.
+const KeptDir = "kept"
+
 var (
 	// ErrUnfinished says that a store was being made in the directory, and not to the end: there is none yet.
 	ErrUnfinished error = unfinishedError{}
@@ -78,7 +81,7 @@ func BeginStore(fsy fsys.FS, b Beginning) error {
 // Clear makes a directory that MayBegin accepts into one in which files of a store can be put. Until Finish has come to its end nobody takes it for
 // a store, because of a mark that was there first, and another one can begin there.
 func Clear(fsy fsys.FS) error {
-	if err := makeMark(fsy); err != nil {
+	if err := Mark(fsy); err != nil {
 		return fmt.Errorf("mark the directory: %w", err)
 	}
 	for _, dir := range []string{snapshot.Dir, journal.Dir, warm.Dir} {
@@ -117,7 +120,7 @@ func MayBegin(fsy fsys.FS, allowed ...string) error {
 		allowed = append(slices.Clip(allowed), UnfinishedMark, journal.Dir, snapshot.Dir, warm.Dir)
 	}
 	for _, e := range entries {
-		if !slices.Contains(allowed, e.Name) {
+		if !slices.Contains(allowed, e.Name) && (e.Name != KeptDir || !e.Dir) {
 			return fmt.Errorf("%w: it holds %q", ErrNotEmpty, e.Name)
 		}
 	}
@@ -160,8 +163,8 @@ func Unmark(fsy fsys.FS) error {
 	return fsy.SyncDir(".")
 }
 
-// makeMark makes the mark, durably.
-func makeMark(fsy fsys.FS) error {
+// Mark makes the UnfinishedMark, durably.
+func Mark(fsy fsys.FS) error {
 	f, err := snapshot.OpenOrCreate(fsy, UnfinishedMark)
 	if err == nil {
 		err = f.Close()

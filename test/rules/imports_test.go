@@ -55,9 +55,14 @@ var importTable = map[string]row{
 	"": {
 		code: []string{
 			"internal/lease", "internal/memory", "internal/backup", "internal/shipped", "internal/coordinator", "internal/mover", "internal/pace", "internal/notes", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/packs", "internal/inspect", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
+			"internal/kept",
 		},
 		tests: []string{".", "aoftest", "object/objecttest", "test/kit"},
 	},
+	"internal/kept": {code: []string{
+		"internal/backup", "internal/catalog", "internal/fsys", "internal/journal", "internal/notes", "internal/snapshot",
+		"internal/tier/warm",
+	}},
 	"internal/backup": {
 		code: []string{
 			"internal/coordinator", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/fsys", "internal/packs", "internal/tier/warm", "internal/tier/cold", "internal/ctxerr",

@@ -1,0 +1,153 @@
+package aof
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/aof2/aof/internal/ctxerr"
+	"github.com/aof2/aof/internal/fsys"
+	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/kept"
+)
+
+// Kept is what a machine had alone when another took its bucket over. The records are in an ordinary store without a
+// bucket, in their order and in streams of the same names: read them with Inspect. A record without an event time has
+// got its original time as one. Only a person deletes the directory.
+type Kept struct {
+	Dir     string    // of that store, relative to the directory that ListKept was given
+	Since   time.Time // when the machine found that it had lost its turn
+	To      string    // the machine that had the turn then; "" if it is not known
+	Records uint64
+	Bytes   int64 // taken on the disk; no budget counts them
+	Streams []KeptStream
+	// Damaged are files of the former store that may hold more records, but could not be read. They are relative to the
+	// same directory as Dir.
+	Damaged []string
+	Problem string // why this description may be incomplete; "" if it is whole
+}
+
+// KeptStream is a stream of which a takeover took back records or decisions. A name is listed twice if a stream was
+// deleted and another was created under its name.
+type KeptStream struct {
+	Name        string
+	Records     uint64
+	First, Last Seq    // the seqs that the first and the last record had; other records may have them now
+	Unreadable  uint64 // records that may have been only here, and are damaged
+
+	Created bool // the stream was created here, and the other machine did not know of it
+	// Deleted says that the stream was deleted or forgotten here, and is back with its records. Delete it again.
+	Deleted bool
+	// TrimmedBefore is not 0 if the stream was trimmed or forgotten up to this seq here, and older records are back.
+	TrimmedBefore Seq
+	Limited       bool       // the stream had other limits here: Retention
+	Retention     *Retention // with Limited, nil means those of the store
+}
+
+// ListKept describes what is kept in a directory, the oldest first. It takes no lock and writes nothing, so it works
+// beside an open store, and in the directory of a follower. Of the options it uses only FS. If nothing is kept, it
+// costs one look at the directory. ErrNotFound: there is no such directory.
+func ListKept(ctx context.Context, dir string, opts *Options) ([]Kept, error) {
+	var fsy fsys.FS
+	if opts != nil {
+		fsy = opts.FS
+	}
+	if fsy == nil {
+		var err error
+		if fsy, err = openDir(dir, false); errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("%w: there is no directory %s", ErrNotFound, dir)
+		} else if err != nil {
+			return nil, openError(dir, err)
+		}
+		defer func() { _ = fsy.Close() }() // it was only read
+	}
+	stores, _, err := kept.Stores(fsy)
+	if err != nil {
+		return nil, openError(dir, err)
+	}
+	var all []Kept
+	for _, store := range stores {
+		k, _ := describeKept(ctx, fsy, store)
+		all = append(all, k)
+	}
+	if ctx.Err() != nil {
+		return nil, ctxerr.Error(ctx)
+	}
+	return all, nil
+}
+
+// describeKept joins the note of a kept store with its streams. noted has the note's entry for each of k.Streams.
+func describeKept(ctx context.Context, fsy fsys.FS, dir string) (k Kept, noted []kept.Stream) {
+	store := fsys.Sub(fsy, dir)
+	note, found := kept.ReadNote(store)
+	k = Kept{Dir: dir, Since: note.At, To: note.To, Problem: note.Problem}
+	if !found {
+		k.Problem = "its note is missing or damaged"
+	}
+	// The sizes and the list are as complete as the directories can be read. Inspect reports a failing disk.
+	_, k.Bytes, _ = kept.Files(fsy, dir)
+	k.Damaged, _, _ = kept.Files(fsy, dir+"/"+kept.Old)
+	if begun, err := journal.Begun(store); err == nil && !begun && found && len(note.Streams) == 0 {
+		return k, nil
+	}
+	v, err := Inspect(ctx, dir, &Options{FS: store})
+	if err != nil {
+		k.Problem = err.Error()
+		return k, nil
+	}
+	defer func() { _ = v.Close() }() // it was only read
+	entries := map[uint32][]kept.Stream{}
+	for _, n := range note.Streams {
+		entries[n.In] = append(entries[n.In], n)
+	}
+	for name, info := range v.Streams() {
+		k.Records += info.Records()
+		if entries[info.ID] == nil {
+			entries[info.ID] = []kept.Stream{{}}
+		}
+		for _, n := range entries[info.ID] {
+			k.Streams, noted = append(k.Streams, keptStream(name, &n, info.Records())), append(noted, n)
+		}
+	}
+	return k, noted
+}
+
+func keptStream(name string, n *kept.Stream, records uint64) KeptStream {
+	s := KeptStream{
+		Name: name, Unreadable: kept.Count(n.Unreadable),
+		Created: n.Created, Deleted: n.Deleted, TrimmedBefore: Seq(n.Trimmed), Limited: n.Limited,
+	}
+	if !n.Deleted {
+		s.Records = records
+	}
+	if len(n.Seqs) > 0 {
+		s.First, s.Last = Seq(n.Seqs[0].First), Seq(n.Seqs[len(n.Seqs)-1].Last)
+	}
+	if n.Limits != nil {
+		limits := retentionOf(*n.Limits)
+		s.Retention = &limits
+	}
+	return s
+}
+
+// tell reports a new kept store. Each event has an error, so that it is logged as a warning.
+func (k *Kept) tell(events *eventFeed) {
+	warn := func(stream, format string, args ...any) {
+		events.emit(Event{Kind: EventKept, Stream: stream, Detail: k.Dir, Err: fmt.Errorf(format, args...)})
+	}
+	warn("", "another machine has taken over: %d records that only this one had are kept; `aof kept` lists them",
+		k.Records)
+	if len(k.Damaged) > 0 {
+		warn("", "%w: %d files could not be read, and are kept as they are", ErrCorrupt, len(k.Damaged))
+	}
+	for _, s := range k.Streams {
+		switch {
+		case s.Deleted:
+			warn(s.Name, "the takeover took back the deletion of stream %q: delete or forget it again", s.Name)
+		case s.TrimmedBefore != 0:
+			warn(s.Name, "the takeover took back the trim of stream %q before record %d", s.Name, s.TrimmedBefore)
+		}
+	}
+}
