@@ -115,6 +115,9 @@ func (s *Store) removeCopies(ctx context.Context, before map[uint32]uint64) erro
 		if strays := s.journal.Directory.Strays(); err == nil && len(strays) > 0 {
 			return &RemainsError{Files: strays, Err: errStray}
 		}
+		if err == nil {
+			return s.uploads.clearTail(ctx)
+		}
 		var left *RemainsError
 		if !errors.As(err, &left) || len(left.Objects) > 0 || len(left.Files) >= most {
 			return err

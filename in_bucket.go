@@ -12,8 +12,9 @@ import (
 )
 
 // WaitInBucket returns when the bucket has record seq: then no lost disk or machine takes the record back. If the
-// bucket lacks the record, WaitInBucket asks for an upload. Such uploads begin at most once a second, and all callers
-// that come meanwhile share the next one. A trimmed or deleted record counts once the bucket knows of that.
+// bucket lacks the record, WaitInBucket asks for an upload, which usually takes one put and one look at the bucket.
+// All callers that come meanwhile share the next one.
+// A trimmed or deleted record counts once the bucket knows of that.
 //
 // Records are uploaded in order, so the bucket then has the earlier ones too, unless they were damaged or the disk
 // failed to read them. WaitInBucket does not report that. Ask for each record that matters, or use AckBucket, which
@@ -65,7 +66,7 @@ func (u *uploads) look(ctx context.Context, needs string) error {
 	if u == nil {
 		return errNoBucket(needs)
 	}
-	err := u.mover.Look(ctx)
+	err := u.mover.LookAll(ctx)
 	return cmp.Or(u.store.use(ctx), translate(err))
 }
 
@@ -90,7 +91,10 @@ func (u *uploads) wait(ctx context.Context, r catalog.Range) error {
 			return err
 		}
 		if ended.no >= asked {
-			if asked != 0 && ended.err == nil && unknown == nil {
+			switch succeeded := asked != 0 && ended.err == nil && unknown == nil; {
+			case succeeded && ended.tail: // the tail began behind the records
+				u.packs.Store(true)
+			case succeeded:
 				return u.leftBehind(r, ended.passed)
 			}
 			asked = u.ask()

@@ -13,7 +13,8 @@ import (
 type OnlyHere struct {
 	Records uint64 // durable records that have not been trimmed or deleted
 	// Bytes is the size of their frames before compression; in a pack, 4 KiB more for each stream. Trimmed records count
-	// as long as the file or pack has later records of their stream.
+	// as long as the file or pack has later records of their stream. If the tail has some records of a file, the size of
+	// the others is an estimate.
 	Bytes int64
 	// Oldest is the age of the oldest record. If records before it have been trimmed, or the store has been closed
 	// meanwhile, it can be off by the time that passed while one hot file was filled. In a merged pack, it can be off by
@@ -73,7 +74,25 @@ func (s *Store) onlyHere(c *catalog.Catalog, st *Stats) {
 		}
 		addPack(w)
 	}
+	if len(lacking) == 0 {
+		oldest = max(oldest, s.uploads.behindTail(o))
+	}
 	if o.Records > 0 {
 		o.Oldest = max(0, s.opts.Now().Sub(time.UnixMilli(oldest)))
 	}
+}
+
+// behindTail limits o to the records that follow the tail. It returns a time in milliseconds that none of them
+// precedes, 0 if there is no tail.
+func (u *uploads) behindTail(o *OnlyHere) (sinceMs int64) {
+	if u == nil {
+		return 0
+	}
+	place, _ := u.mover.Tail.Reach()
+	later := u.store.journal.Order.Placed() - place
+	if place == 0 || later >= o.Records {
+		return 0
+	}
+	o.Records, o.Bytes = later, int64(float64(o.Bytes)*float64(later)/float64(o.Records))
+	return u.whole.Load()
 }

@@ -30,7 +30,7 @@ const (
 	MaxMetadataBytes = 4 << 10 // of a stream
 )
 
-// Forever, as a DeletedAge, never ends.
+// Forever, as a DeletedAge or UploadEvery, never ends.
 const Forever = time.Duration(math.MaxInt64)
 
 // Options configure a store. The zero value is useful and durable. Open copies the Options, so they
@@ -94,10 +94,12 @@ type Options struct {
 	Cold object.Store
 	// UploadEvery limits how long a record is on this disk alone: while there are new records, an upload begins that
 	// often. A record that comes after a longer rest is uploaded at once. An idle store only looks at the bucket once,
-	// after Open. With 0, records are uploaded when their hot file is full, which can take weeks. It needs Cold.
+	// after Open. It needs Cold. With Forever, records are uploaded when their hot file is full, which can take weeks.
 	//
-	// An upload ends the open hot file, and takes two puts or more. Close does not upload: call Upload before it.
-	// With a Lease, 0 means a second, and Close does upload.
+	// 0 means a second in a bucket that was begun with this version, or with a Lease, and Forever otherwise.
+	//
+	// An upload takes one small put and one look at the bucket. The first of a life ends the open hot file, and takes
+	// more. Without a Lease, Close does not upload: call Upload before it.
 	UploadEvery time.Duration
 	// Lease lets several machines share the bucket: one leads, and another takes over by itself when the leader is gone.
 	// While the bucket is unreachable for longer than the lease, the leader takes no appends, because another machine
@@ -280,7 +282,7 @@ func (o *Options) withDefaults() (Options, error) {
 
 func (o *Options) checkUploadEvery() error {
 	switch d := o.UploadEvery; {
-	case d == 0:
+	case d == 0, d == Forever:
 	case d < time.Millisecond:
 		return invalidf("UploadEvery is %d nanoseconds: a time.Duration without a unit is nanoseconds; "+
 			"write %d*time.Second", d, d)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/aof2/aof/internal/backup"
@@ -12,7 +13,9 @@ import (
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/segment"
 	"github.com/aof2/aof/internal/shipped"
+	"github.com/aof2/aof/internal/tail"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/object"
 )
@@ -24,7 +27,8 @@ type RestoreOptions struct {
 	DryRun bool
 	// Incomplete restores the store even if objects are missing from the bucket. Store.Missing lists their records,
 	// and reading them is ErrCorrupt. If such an object is put back, Store.Mend takes its records off that list. If
-	// the newest catalog snapshot is missing or damaged, the one before it is used: see Restored.Lost.
+	// the newest catalog snapshot is missing or damaged, the one before it is used: see Restored.Lost. The tail ends
+	// before its first object that is missing or damaged, and its later objects are given up.
 	Incomplete bool
 	// FS is like Options.FS.
 	FS fsys.FS
@@ -60,7 +64,7 @@ type RestoredStream struct {
 // MissingObject is an object that the store needs but the bucket lacks, or has with another size.
 type MissingObject struct {
 	Key  string
-	Want int64 // bytes
+	Want int64 // bytes; 0 for an object of the tail, whose size is not known
 	Has  int64 // -1 if there is no such object; as many as Want if it was read and is damaged
 }
 
@@ -72,8 +76,9 @@ func missingObjects(missing []cold.Missing) (objects []MissingObject) {
 	return objects
 }
 
-// Restore creates a store in dir from the bucket alone: every stream, up to its last uploaded record. The records
-// stay in the bucket and are read from there. The directory must be empty or not exist. If a restore was interrupted,
+// Restore creates a store in dir from the bucket alone: every stream, up to its last uploaded record. Packs
+// stay in the bucket and are read from there; the records of the tail come to the disk.
+// The directory must be empty or not exist. If a restore was interrupted,
 // run it again into the same directory; it starts over.
 //
 // From then on the bucket belongs to the restored store. If the store that used it before is still running, it stops
@@ -95,7 +100,7 @@ func Restore(ctx context.Context, dir string, bucket object.Store, opts *Restore
 	r.source = shipped.NewSource(bucket, r.random)
 	r.source.Incomplete = o.Incomplete
 	if o.DryRun {
-		if err := r.foresee(ctx); err != nil {
+		if err := r.foresee(ctx, maxLooks); err != nil {
 			return nil, fmt.Errorf("restore, as a dry run: %w", restoreError(dir, err))
 		}
 		return &r.result, nil
@@ -119,7 +124,7 @@ type restore struct {
 }
 
 // foresee reports what run would do if it began now.
-func (r *restore) foresee(ctx context.Context) error {
+func (r *restore) foresee(ctx context.Context, looks int) error {
 	head, k, err := r.find(ctx)
 	if err != nil {
 		return err
@@ -128,8 +133,17 @@ func (r *restore) foresee(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.report(&backup.Beginning{Catalog: cat, Journal: journal.Beginning{Store: head.Store, Epoch: max(head.Epoch+cold.EpochStep, k.Epoch)}})
-	return nil
+	b := backup.Beginning{Catalog: cat}
+	b.Journal.Store, b.Journal.Epoch = head.Store, max(head.Epoch+cold.EpochStep, k.Epoch)
+	sequel := &tail.Sequel{Catalog: cat, Lenient: k.Lost > 0}
+	_, err = r.readTail(ctx, head.Chain, sequel, func(uint64, *segment.Frame, []byte) error { return nil })
+	if (err != nil || len(r.result.Missing) > 0) && looks > 1 { // the owner deletes pieces after a later head
+		if now, failed := r.source.Look(ctx); failed == nil && !tellsTheSame(&now, &head) {
+			return r.foresee(ctx, looks-1)
+		}
+	}
+	r.report(&b, sequel)
+	return err
 }
 
 func (r *restore) run(ctx context.Context, dir string) error {
@@ -163,22 +177,89 @@ func (r *restore) run(ctx context.Context, dir string) error {
 	b := backup.Beginning{
 		Catalog: cat, Journal: journal.Beginning{Store: taken.Store, Epoch: max(taken.Epoch, k.Epoch), Next: k.Newest + cold.EpochStep},
 	}
-	r.report(&b)
-	for _, o := range r.result.Missing {
+	gone := slices.Clone(r.result.Missing)
+	sequel := &tail.Sequel{Catalog: cat, Lenient: k.Lost > 0}
+	if err := r.refill(ctx, taken.Chain, sequel, &b); err != nil {
+		return err
+	}
+	r.report(&b, sequel)
+	for _, o := range gone {
 		cat.NoteGone(idIn(o.Key))
 	}
-	if k.Lost == 0 {
-		cat.EndAt(taken.Reach)
-	} else {
-		cat.EndAt(0) // the packs say up to where
+	reach := taken.Reach
+	if k.Lost > 0 {
+		reach = 0 // the packs say up to where
 	}
-	r.bucket.Reaches(cat.LastPlace())
+	cat.EndAt(max(reach, sequel.Place))
+	if b.First == 0 {
+		reach = cat.LastPlace()
+	}
+	r.bucket.Reaches(reach)
 	snapshot := b.Snapshots()[0].Content
 	ship := func() error { return r.bucket.ShipSnapshot(ctx, cat.LastSeq(), snapshot) }
 	if err := r.source.Patiently(ctx, ship); err != nil {
 		return err
 	}
-	return backup.BeginStore(r.fs, b)
+	return backup.Finish(r.fs, b)
+}
+
+// refill makes hot files of the tail, and ends its chain: objects that the former owner puts later do not count.
+func (r *restore) refill(ctx context.Context, chain cold.Chain, sequel *tail.Sequel, b *backup.Beginning) error {
+	if err := backup.Clear(r.fs); err != nil || chain.Claim == 0 {
+		return err
+	}
+	files := journal.Refill{FS: r.fs, Beginning: &b.Journal, Random: r.random}
+	end, err := r.readTail(ctx, chain, sequel, files.Add)
+	if err = errors.Join(err, files.Close()); err != nil {
+		return err
+	}
+	if chain.End == 0 {
+		r.source.Tail().Close(ctx, chain.Claim, end)
+	}
+	b.First, chain.End = files.First, end
+	r.bucket.Chains(chain)
+	return nil
+}
+
+// readTail adds the pieces of a chain to sequel, and their frames to add. It returns the end of the chain.
+func (r *restore) readTail(
+	ctx context.Context, chain cold.Chain, sequel *tail.Sequel, add func(uint64, *segment.Frame, []byte) error,
+) (end uint64, err error) {
+	bucket := r.source.Tail()
+	listing, err := bucket.List(ctx, chain)
+	if err != nil {
+		return 0, err
+	}
+	var unfit error
+	end, err = bucket.Read(ctx, listing, func(p *tail.Piece) error {
+		unfit = sequel.Add(p, func(fr *segment.Frame, frame []byte) error { return add(p.File, fr, frame) })
+		return unfit
+	})
+	if unfit == nil && (errors.Is(err, cold.ErrDamaged) || errors.As(err, new(*tail.AbsentError))) {
+		return end, r.lacksTail(listing, end)
+	}
+	return end, err
+}
+
+// judgeTail looks whether a chain has all its objects.
+func (r *restore) judgeTail(ctx context.Context, chain cold.Chain) error {
+	if r.opts.Incomplete {
+		return nil
+	}
+	listing, err := r.source.Tail().List(ctx, chain)
+	if hole := listing.Hole(); err == nil && hole != 0 {
+		return r.lacksTail(listing, hole)
+	}
+	return err
+}
+
+// lacksTail reports an object of the tail that is missing or damaged.
+func (r *restore) lacksTail(l *tail.Listing, name uint64) error {
+	o := MissingObject{Key: cold.TailObject(l.Claim, name).Key(), Has: l.Size(name)}
+	if r.result.Missing = append(r.result.Missing, o); r.opts.Incomplete {
+		return nil
+	}
+	return &MissingError{Objects: r.result.Missing}
 }
 
 // takeOver takes the bucket. Each attempt uses a new cold.Bucket, because a failed attempt may have owned the bucket
@@ -216,7 +297,7 @@ func (r *restore) find(ctx context.Context) (head cold.Head, k *shipped.Known, e
 
 // tellsTheSame reports whether a restore from either head is the same.
 func tellsTheSame(a, b *cold.Head) bool {
-	return a.Snapshot == b.Snapshot && a.LastSeq() == b.LastSeq()
+	return a.Snapshot == b.Snapshot && a.LastSeq() == b.LastSeq() && a.Chain == b.Chain
 }
 
 // judge makes the catalog that a head tells of, and looks whether the bucket has what that needs.
@@ -231,6 +312,9 @@ func (r *restore) judge(ctx context.Context, h *cold.Head) (*shipped.Known, erro
 	}
 	err = r.compare(ctx, needed)
 	r.result.Lost = k.Lost
+	if err == nil {
+		err = r.judgeTail(ctx, h.Chain)
+	}
 	return k, err
 }
 
@@ -276,15 +360,22 @@ func (r *restore) compare(ctx context.Context, c *catalog.Catalog) error {
 }
 
 // report fills in what was restored.
-func (r *restore) report(b *backup.Beginning) {
+func (r *restore) report(b *backup.Beginning, sequel *tail.Sequel) {
 	r.result.Store = fmt.Sprintf("%x", b.Journal.Store)
 	r.result.Decisions, r.result.Epoch = b.Catalog.LastSeq(), b.Journal.Epoch
 	r.result.Lacks = missingOf(b.Catalog)
 	for _, o := range r.result.Missing {
-		r.result.Lacks = append(r.result.Lacks, missingAt(b.Catalog, b.Catalog.Readable(idIn(o.Key)), o.Key)...)
+		if o.Want > 0 { // it is not known which records an object of the tail had
+			r.result.Lacks = append(r.result.Lacks, missingAt(b.Catalog, b.Catalog.Readable(idIn(o.Key)), o.Key)...)
+		}
 	}
 	for s := range b.Catalog.Streams() {
-		st := RestoredStream{Name: s.Name, ID: s.Ordinal, First: Seq(s.First), Last: Seq(s.SealedNext - 1), Records: s.SealedNext - s.First}
+		st, next := RestoredStream{Name: s.Name, ID: s.Ordinal, First: Seq(s.First)}, s.SealedNext
+		if run := sequel.Streams[s.Ordinal]; run != nil {
+			next, st.Bytes, st.Newest = run.Last+1, run.Bytes, time.UnixMilli(run.Newest)
+		}
+		next = max(next, s.First)
+		st.Last, st.Records = Seq(next-1), next-s.First
 		for _, g := range s.Segments {
 			if g.Last < s.First {
 				continue

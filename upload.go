@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
+	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/coordinator"
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
@@ -54,6 +56,52 @@ func (u *uploads) all(ctx context.Context) (passed []error, err error) {
 	}
 	u.mover.Tell() // usually nothing is left to ship: each upload ships the decisions
 	return u.sealed(ctx)
+}
+
+// allForTail is all, followed by a head behind which the tail can go on.
+func (u *uploads) allForTail(ctx context.Context) (passed []error, err error) {
+	if passed, err = u.all(ctx); err != nil || u.mover.Tail.Follows(u.store.journal.OpenID()) {
+		return passed, err
+	}
+	u.mover.TellAll()
+	return u.sealed(ctx)
+}
+
+// clearTail removes the bytes of all sealed hot files from the tail of the bucket.
+func (u *uploads) clearTail(ctx context.Context) error {
+	if u == nil {
+		return nil
+	}
+	open, w := u.store.journal.OpenID(), u.mover.Tail
+	err, claimed := w.Bar(ctx, open), false
+	u.store.ledger.Read(func(c *catalog.Catalog) { claimed = c.Claim() != 0 })
+	if err == nil && claimed {
+		err = u.mover.Visit(ctx)
+	}
+	if err != nil {
+		return &RemainsError{Err: translate(err)}
+	}
+	if u.mover.Bucket.Head.State().Chain.Claim == 0 {
+		return nil
+	}
+	if _, err := u.allForTail(ctx); err != nil {
+		return &RemainsError{Objects: []string{"tail/"}, Err: err}
+	}
+	for {
+		left, err := w.Clear(ctx, open)
+		if err == nil && len(left.Keys) > 0 {
+			select {
+			case <-time.After(time.Until(left.Until)):
+				continue
+			case <-ctx.Done():
+				err = ctxerr.Error(ctx)
+			}
+		}
+		if err != nil {
+			return &RemainsError{Objects: left.Keys, Until: left.Until, Err: translate(err)}
+		}
+		return nil
+	}
 }
 
 // sealed returns when all files that are sealed by now are in the bucket, and their decisions are shipped. passed

@@ -3,32 +3,40 @@ package aof
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/mover"
+	"github.com/aof2/aof/internal/tail"
 )
 
 // The least time from the start of one upload to the start of the next.
 const (
-	askedEvery   = time.Second      // if a caller waits: each upload ends a hot file, and costs two puts
+	promptEvery  = time.Second      // without Options.UploadEvery, in a bucket that this version has begun
+	packsEvery   = time.Second      // if both are uploads of packs: each ends a hot file, and costs two puts
 	longestRetry = time.Minute      // after failures, the pause doubles up to this
 	askedRetry   = 10 * time.Second // or up to this, if a caller waits
+	refusedRetry = time.Hour        // after the bucket has refused the tail, and has taken packs
 )
 
 // uploads brings records into the bucket before their hot file is full. Its goroutine uploads when a caller asks, and
-// as often as Options.UploadEvery says. Its uploads are numbered from 1.
+// as often as Options.UploadEvery says. An upload goes into the tail if it can, and otherwise as packs. Uploads are
+// numbered from 1.
 type uploads struct {
 	store *Store
 	mover *mover.Mover
 
 	begun atomic.Uint64           // the newest upload that has begun
 	asked mark.Mark               // the newest upload that a caller waits for
+	packs atomic.Bool             // a caller needs the next upload to be one of packs
 	ended atomic.Pointer[outcome] // of the newest upload that has ended
 	done  mark.Mark               // follows ended, and ends with the goroutine
+	whole atomic.Int64            // the bucket has the records from before this time, in milliseconds; 0 if not known
 
 	cancel context.CancelFunc
 	worker sync.WaitGroup
@@ -37,6 +45,7 @@ type uploads struct {
 // outcome is how an upload has ended.
 type outcome struct {
 	no     uint64
+	tail   bool    // it went into the tail
 	passed []error // of the files and packs that were skipped
 	err    error
 }
@@ -57,7 +66,8 @@ func (u *uploads) start() {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	u.cancel = cancel
-	u.worker.Go(func() { u.run(ctx) })
+	r := newRhythm(u)
+	u.worker.Go(func() { r.run(ctx) })
 }
 
 // stop ends the goroutine, and wakes the callers that wait for an upload.
@@ -77,52 +87,143 @@ func (u *uploads) ask() uint64 {
 	return no
 }
 
-// run uploads until ctx ends. The mover reports failures as events.
-func (u *uploads) run(ctx context.Context) {
-	order := u.store.journal.Order
-	last := attempt{placed: order.Placed()}
-	last.behind = u.store.opts.UploadEvery > 0 && u.store.Stats().OnlyHere.Records > 0
-	for u.due(ctx, last) {
-		last.began, last.placed = time.Now(), order.Placed()
-		o := &outcome{no: u.begun.Add(1)}
-		o.passed, o.err = u.all(ctx)
-		last.retry = min(max(2*last.retry, askedEvery), longestRetry)
-		if last.behind = o.err != nil; !last.behind {
-			last.retry = 0
-		}
-		u.ended.Store(o)
-		u.done.Advance(o.no)
-	}
-}
+// rhythm is the state of the goroutine that uploads.
+type rhythm struct {
+	*uploads
+	every  time.Duration // 0 if there are uploads only when a caller asks
+	unsure bool          // every is the default, and the bucket has not been asked whether that applies to it
+	known  uint64        // decisions up to this one cause no upload
 
-// attempt is what the last upload leaves to the next.
-type attempt struct {
+	// Of the last upload:
 	began  time.Time
 	placed uint64        // the newest durable place at that time
 	behind bool          // the bucket lacks records up to that place, and another upload may bring them
 	retry  time.Duration // the pause that the failures in a row have earned
+
+	packed  time.Time // when the last upload of packs began
+	refused time.Time // when the bucket last refused the tail
+	calm    func()    // ends the hurry for a crowded tail; nil if there is none
+}
+
+func newRhythm(u *uploads) *rhythm {
+	s := u.store
+	r := &rhythm{uploads: u, every: s.opts.UploadEvery, placed: s.journal.Order.Placed()}
+	switch r.every {
+	case Forever, 0:
+		r.every = 0
+	case -1: // opening alone sends nothing, and a copy of the store leaves the bucket to the original
+		r.every, r.unsure, r.began = promptEvery, true, time.Now()
+		s.ledger.Read(func(c *catalog.Catalog) { r.known = c.Changed() })
+	}
+	r.behind = r.every > 0 && !(r.unsure && u.mover.Bucket.Home.Elsewhere()) && s.Stats().OnlyHere.Records > 0
+	return r
+}
+
+// run uploads until ctx ends. The mover reports failures as events.
+func (r *rhythm) run(ctx context.Context) {
+	for r.due(ctx) {
+		r.began, r.placed = time.Now(), r.store.journal.Order.Placed()
+		since := r.store.opts.Now()
+		o := &outcome{no: r.begun.Load() + 1}
+		if r.unsure && r.asked.At() < o.no {
+			if o.err = r.askBucket(ctx); r.every == 0 {
+				continue
+			}
+		}
+		if r.begun.Store(o.no); o.err == nil {
+			r.upload(ctx, o)
+		}
+		r.retry = min(max(2*r.retry, packsEvery), longestRetry)
+		if r.behind = o.err != nil; !r.behind {
+			r.retry = 0
+			r.whole.Store(since.UnixMilli())
+		}
+		r.ended.Store(o)
+		r.done.Advance(o.no)
+	}
+	if r.calm != nil {
+		r.calm()
+	}
+}
+
+// askBucket ends the default rhythm if an earlier version has begun the bucket, or if the bucket is not this store's.
+func (r *rhythm) askBucket(ctx context.Context) error {
+	err := r.mover.Visit(ctx)
+	if err != nil && !mover.IsFenced(err) {
+		return translate(err)
+	}
+	state := r.mover.Bucket.Head.State()
+	if r.unsure = false; err != nil || !state.Empty && !state.Head.Prompt {
+		r.every = 0
+	}
+	return nil
+}
+
+// upload makes one upload, and fills in its outcome.
+func (r *rhythm) upload(ctx context.Context, o *outcome) {
+	err := tail.ErrPacksFirst
+	if !r.packs.Swap(false) && (r.refused.IsZero() || time.Since(r.refused) >= refusedRetry) {
+		err = r.mover.Flush(ctx)
+	}
+	if o.tail = !errors.Is(err, tail.ErrPacksFirst); o.tail {
+		o.err = translate(err)
+		r.relieve()
+		return
+	}
+	select {
+	case <-time.After(time.Until(r.packed.Add(min(packsEvery, cmp.Or(r.every, packsEvery))))):
+	case <-ctx.Done():
+		o.err = ctxerr.Error(ctx)
+		return
+	}
+	r.packed = time.Now()
+	if o.passed, o.err = r.allForTail(ctx); o.err == nil && errors.As(err, new(*tail.RefusedError)) {
+		r.withoutTail(err)
+	}
+}
+
+// withoutTail goes on with packs alone, because the bucket takes those and refuses the tail.
+func (r *rhythm) withoutTail(why error) {
+	if r.refused = time.Now(); r.store.opts.UploadEvery == 0 {
+		r.every, r.unsure = 0, false // packs each second would cost twice as many requests, and many merges
+	}
+	r.store.events.emit(Event{Kind: EventFailed, Err: translate(why), Detail: "the bucket refuses objects under tail/, " +
+		"so records are uploaded as packs: when their file is full, when UploadEvery says, or when a caller waits"})
+}
+
+// relieve has the open hot file cut and uploaded while the tail is crowded. The tail goes on meanwhile.
+func (r *rhythm) relieve() {
+	switch crowded := r.mover.Tail.Crowded(); {
+	case crowded && r.calm == nil:
+		if _, err := r.store.journal.TryRoll(true); err == nil { // otherwise the next upload tries again
+			r.calm = r.store.coordinator.Hurry()
+		}
+	case !crowded && r.calm != nil:
+		r.calm()
+		r.calm = nil
+	}
 }
 
 // due waits until the next upload is due. It returns false once ctx has ended.
-func (u *uploads) due(ctx context.Context, last attempt) bool {
-	every, next := u.store.opts.UploadEvery, u.begun.Load()+1
-	records, decisions := u.store.journal.Order.PlacedTail(), u.store.ledger.Changed()
+func (r *rhythm) due(ctx context.Context) bool {
+	next := r.begun.Load() + 1
+	records, decisions := r.store.journal.Order.PlacedTail(), r.store.ledger.Changed()
 	for ctx.Err() == nil {
 		var asked, appended, decided <-chan struct{}
 		var timer <-chan time.Time
-		changed, pause := decisions.At(), time.Duration(0)
+		changed, pause := decisions.At(), time.Duration(-1)
 		switch {
-		case u.asked.At() >= next:
-			pause = max(min(askedEvery, cmp.Or(every, askedEvery)), min(last.retry, askedRetry))
-		case every == 0:
-			asked = u.asked.Reached(next)
-		case last.behind, records.At() > last.placed, u.owes(ctx):
-			asked, pause = u.asked.Reached(next), max(every, last.retry)
+		case r.asked.At() >= next:
+			pause = min(r.retry, askedRetry)
+		case r.every == 0:
+			asked = r.asked.Reached(next)
+		case r.behind, records.At() > r.placed, r.owes(ctx):
+			asked, pause = r.asked.Reached(next), max(r.every, r.retry)
 		default:
-			asked, appended, decided = u.asked.Reached(next), records.Reached(last.placed+1), decisions.Reached(changed+1)
+			asked, appended, decided = r.asked.Reached(next), records.Reached(r.placed+1), decisions.Reached(changed+1)
 		}
-		if pause > 0 {
-			left := time.Until(last.began.Add(pause))
+		if pause >= 0 {
+			left := time.Until(r.began.Add(pause))
 			if left <= 0 {
 				return true
 			}
@@ -135,16 +236,21 @@ func (u *uploads) due(ctx context.Context, last attempt) bool {
 		case <-timer:
 		case <-ctx.Done():
 		}
+		if appended != nil { // the bucket had every record during that wait
+			r.whole.Store(r.store.opts.Now().UnixMilli())
+		}
 	}
 	return false
 }
 
-// owes reports whether the bucket may lack a decision that a restore needs. The first call of a life asks the bucket.
-func (u *uploads) owes(ctx context.Context) bool {
+// owes reports whether the bucket may lack a decision that a restore needs. The first call of a life with UploadEvery
+// asks the bucket.
+func (r *rhythm) owes(ctx context.Context) bool {
 	var changed uint64
-	u.store.ledger.Read(func(c *catalog.Catalog) { changed = c.Changed() })
-	if changed > 0 && u.mover.Shipped() == 0 {
-		_ = u.mover.Visit(ctx) // after a failure Shipped stays 0, and the upload reports the failure
+	r.store.ledger.Read(func(c *catalog.Catalog) { changed = c.Changed() })
+	if changed > r.known && !r.unsure && r.mover.Shipped() == 0 {
+		_ = r.mover.Visit(ctx) // after a failure Shipped stays 0, and the upload reports the failure
 	}
-	return changed > u.mover.Shipped()
+	_, inTail := r.mover.Tail.Reach()
+	return changed > max(r.known, r.mover.Shipped(), inTail)
 }

@@ -70,14 +70,6 @@ type Beginning struct {
 	First   uint64 // the oldest hot file that is not sealed, 0 if there is none
 }
 
-// BeginStore makes the files of a store in a directory that MayBegin accepts, and in which there is nothing but them. See Clear and Finish.
-func BeginStore(fsy fsys.FS, b Beginning) error {
-	if err := Clear(fsy); err != nil {
-		return err
-	}
-	return Finish(fsy, b)
-}
-
 // Clear makes a directory that MayBegin accepts into one in which files of a store can be put. Until Finish has come to its end nobody takes it for
 // a store, because of a mark that was there first, and another one can begin there.
 func Clear(fsy fsys.FS) error {

@@ -16,7 +16,7 @@ func TestABeginningIsThereTwice(t *testing.T) {
 	if err := c.Apply(1, catalog.Created{Ordinal: 1, Name: "s"}); err != nil {
 		t.Fatal(err)
 	}
-	if err := BeginStore(disk, Beginning{Catalog: c, Journal: journal.Beginning{Store: [16]byte{1}, Epoch: 7, Next: 9}}); err != nil {
+	if err := Finish(disk, Beginning{Catalog: c, Journal: journal.Beginning{Store: [16]byte{1}, Epoch: 7, Next: 9}}); err != nil {
 		t.Fatal(err)
 	}
 	all, problems, err := snapshot.Load(disk)

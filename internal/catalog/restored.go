@@ -145,3 +145,32 @@ func (l *Log) restoreFormer(f former) {
 // Lose skips the lost decisions up to seq, so that their numbers are not given again. Only a catalog from Restored may
 // continue from there.
 func (c *Catalog) Lose(seq uint64) { c.lastSeq = max(c.lastSeq, seq) }
+
+// Follow folds the next decision of the original store into a catalog from Restored. Only decisions about streams and
+// lives count. The others are about files and packs that the restored store does not have, and only take their number.
+func (c *Catalog) Follow(seq uint64, d Decision) error {
+	switch d.(type) {
+	case Created, Deleted, Trimmed, Limited, Began:
+	default:
+		if seq == c.lastSeq+1 {
+			c.lastSeq = seq
+			return nil
+		}
+	}
+	return c.Apply(seq, d)
+}
+
+// GoesOn says that the hot files of a restored store continue a live stream with record first. That may be a trimmed
+// record. It returns false, and changes nothing, if a pack has that record or a later one.
+func (c *Catalog) GoesOn(ordinal uint32, first uint64) bool {
+	s, _ := c.byOrdinal.get(ordinal)
+	if n := len(s.segments); n > 0 && s.segments[n-1].Last >= first {
+		return false
+	}
+	if h := c.Disk.edit(ordinal); h != nil && h.next != first {
+		h.next, h.carried = first, nil
+	} else if h == nil && first > 1 {
+		c.held.set(c.Disk.owner, ordinal, &held{next: first, owner: c.Disk.owner})
+	}
+	return true
+}

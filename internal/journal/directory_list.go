@@ -182,7 +182,7 @@ func (c *candidate) readRoll() error {
 	predecessor, end, err := segment.DecodeRoll(w.Record().Payload)
 	if err == nil {
 		c.rolls, c.predecessor, c.end, c.place = true, predecessor, end, nextPlace(w)
-		c.file.place = c.place
+		c.file.place, c.file.previous, c.file.previousEnd = c.place, predecessor, end
 	}
 	return nil
 }

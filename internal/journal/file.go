@@ -49,6 +49,9 @@ func (f *File) FullAt() time.Time { return f.fullAt }
 // Place is a lower bound of the places in this file and an upper bound of those in earlier files; 0 if unknown.
 func (f *File) Place() uint64 { return f.place }
 
+// Follows is where the data of the file before this one ends. It is zero for the first file.
+func (f *File) Follows() Reach { return Reach{f.previous, f.previousEnd} }
+
 // FileName is where a hot file lies below the store's directory.
 func FileName(id uint64) string { return fileName(id) }
 

@@ -14,7 +14,7 @@ import (
 
 // A record is in the bucket when every later restore brings it back. So the mover keeps the catalog that the head
 // tells of, and asks it what a restore would do. The head is replaced only on condition, so a put of it that has
-// succeeded came before every takeover.
+// succeeded came before every takeover. The tail has the newest records: see tail.Writer.Has.
 
 // Look returns when the mover knows the catalog that the head tells of. Each ship leaves that catalog behind. Before
 // the first ship of a life, Look reads it from the bucket.
@@ -62,11 +62,13 @@ func (s *shared) told() *catalog.Catalog {
 // InBucket returns a record up to which all records of a stream from seq on are known to be in the bucket. It returns 0
 // if record seq is not. An object that was found missing or damaged does not count.
 func (m *Mover) InBucket(ordinal uint32, seq uint64) (last uint64) {
-	told := m.told()
-	if told == nil {
+	if m.told() == nil {
 		return 0
 	}
-	pack, last := told.Restores(ordinal, seq)
+	if first, last := m.Tail.Has(ordinal); first <= seq && seq <= last {
+		return last
+	}
+	pack, last := m.told().Restores(ordinal, seq) // a piece leaves the tail only after the catalog has its pack
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.confirm.again[pack] || !m.Bucket.Packs.Sound(pack) {
@@ -77,15 +79,16 @@ func (m *Mover) InBucket(ordinal uint32, seq uint64) (last uint64) {
 
 // NewestInBucket returns the newest record of a stream that is known to be in the bucket, 0 for none.
 func (m *Mover) NewestInBucket(ordinal uint32) uint64 {
+	_, last := m.Tail.Has(ordinal)
 	if told := m.told(); told != nil {
 		s, _ := told.ByOrdinal(ordinal)
 		for _, g := range slices.Backward(s.Segments) {
 			if m.InBucket(ordinal, g.Last) != 0 {
-				return g.Last
+				return max(last, g.Last)
 			}
 		}
 	}
-	return 0
+	return last
 }
 
 // Unnamed returns the packs that have an object, and whose records the head does not reach yet. It leaves out those of

@@ -7,8 +7,9 @@
 //
 // # Concurrency
 //
-// Three goroutines make one request each at a time: see porters. Their shared state is in memo, under one mutex that is
-// taken inside the ledger's. Code that plans a removal calls the methods of Copies and Evictor.
+// Three goroutines make one request each at a time: see porters. A fourth deletes objects of the tail. Their shared
+// state is in memo, under one mutex that is taken inside the ledger's.
+// Code that plans a removal calls the methods of Copies and Evictor.
 package mover
 
 import (
@@ -117,6 +118,7 @@ func (m *Mover) Start() {
 	for i := range porters {
 		m.workers.Go(func() { m.work(&porters[i]) })
 	}
+	m.workers.Go(func() { m.Tail.Run(m.ctx) })
 }
 
 // Stop cancels the running requests and waits for the goroutines. The next life finds out whether these requests took

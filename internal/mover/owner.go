@@ -71,6 +71,9 @@ func (o *owner) look() (take catalog.Claimed, err error) {
 func (o *owner) claim() (string, error) {
 	if o.taking == 0 {
 		take, err := o.look()
+		if err == nil {
+			err = o.inherit(false)
+		}
 		if err != nil {
 			return "", err
 		}
@@ -86,8 +89,8 @@ func (o *owner) claim() (string, error) {
 	var err error
 	if o.adopts {
 		err = o.takeBack(claim, epoch)
-	} else {
-		err = o.Bucket.Head.Take(o.ctx, claim, epoch)
+	} else if err = o.Bucket.Head.Take(o.ctx, claim, epoch); err == nil {
+		err = o.inherit(true)
 	}
 	if err != nil {
 		return "", err
@@ -128,8 +131,7 @@ func (o *owner) beginAdopting() bool {
 // takeBack takes the bucket from its present owner, and ships the whole catalog.
 func (o *owner) takeBack(claim, epoch uint64) error {
 	o.Bucket.Head.Lacks(o.Copies.missing())
-	o.Bucket.Head.Reaches(o.Ledger.Reach())
-	cat, at := o.Ledger.Freeze()
+	cat, at := o.tells(claim)
 	if err := o.Journal.WaitDecided(o.ctx, at.Seq); err != nil {
 		return err
 	}
@@ -145,7 +147,7 @@ func (o *owner) takeBack(claim, epoch uint64) error {
 	o.adopts = false
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.mu.shipped, o.mu.told, o.mu.behind = at.Seq, cat, false
+	o.toldLocked(cat)
 	return nil
 }
 

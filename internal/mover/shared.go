@@ -16,6 +16,7 @@ import (
 	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/tail"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
 )
@@ -66,6 +67,7 @@ type Event struct {
 // shared is what all parts of the mover work with.
 type shared struct {
 	Config
+	Tail   *tail.Writer    // nil without a bucket
 	ctx    context.Context // of every request; ends with stop
 	cancel context.CancelFunc
 	head   chan struct{} // the token for the head of the bucket
@@ -101,6 +103,7 @@ type memo struct {
 	fenced   error
 	errs     [moves]error   // of the last move of each kind
 	met      [moves]trouble // like errs, but kept while the move is retried
+	flush    trouble        // of the last Flush
 	hydrate  hydrations
 	confirm  confirmations
 	visit    visiting
@@ -124,6 +127,7 @@ func newShared(cfg Config) *shared {
 	s.mu.hydrate.vain = map[uint64]time.Time{}
 	s.mu.confirm = newConfirmations()
 	if b := cfg.Bucket; b != nil {
+		s.Tail = tail.NewWriter(cfg.Journal, cfg.Ledger, b.Packs, b.Head)
 		if b.Usage != nil {
 			b.Usage.wake = s.Wake
 		}
@@ -254,7 +258,10 @@ func (s *shared) Trouble() (uploading, erasing error) {
 			met[k] = t.err
 		}
 	}
-	return firstOf(&met), met[Erase]
+	if uploading = firstOf(&met); uploading == nil && s.mu.flush.err != nil && s.within(s.mu.flush.at, troubled) {
+		uploading = s.mu.flush.err
+	}
+	return uploading, met[Erase]
 }
 
 func firstOf(errs *[moves]error) error {

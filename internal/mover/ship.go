@@ -76,9 +76,8 @@ func (cs *Copies) owesLocked(c *catalog.Catalog) uint64 { return max(c.Owed(), c
 // would know more than the store itself.
 func (o *owner) ship() error {
 	o.Bucket.Head.Lacks(o.Copies.missing())
-	o.Bucket.Head.Reaches(o.Ledger.Reach())
 	uploads := o.decided() // this ship includes them
-	cat, at := o.Ledger.Freeze()
+	cat, at := o.tells(o.taking)
 	if err := o.Journal.WaitDecided(o.ctx, at.Seq); err != nil {
 		return err
 	}
@@ -96,7 +95,7 @@ func (o *owner) ship() error {
 	o.Ledger.Shipped(last)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.mu.shipped, o.mu.told, o.mu.behind = last, cat, false
+	o.toldLocked(cat)
 	for _, pack := range uploads {
 		delete(o.mu.uploaded, pack)
 	}

@@ -155,6 +155,13 @@ func (h *Home) Came() (from string) {
 	return from
 }
 
+// Elsewhere reports whether the store was in another place when it last changed its bucket.
+func (h *Home) Elsewhere() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.mu.came != ""
+}
+
 // Confirm says that nobody else needs what is in the bucket: this is the store's only place.
 func (h *Home) Confirm() {
 	h.mu.Lock()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/tail"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/object"
 )
@@ -18,8 +19,9 @@ type Source struct {
 	// Incomplete makes Fold use the former snapshot if the newest is missing or damaged.
 	Incomplete bool
 
-	bucket *cold.Bucket
-	random func() uint64
+	objects object.Store
+	bucket  *cold.Bucket
+	random  func() uint64
 
 	// The snapshot that was read last. Many heads in a row name the same.
 	ref      cold.SnapshotRef
@@ -29,7 +31,7 @@ type Source struct {
 
 // NewSource returns a source that has sent no request yet.
 func NewSource(objects object.Store, random func() uint64) *Source {
-	return &Source{bucket: cold.NewBucket(objects, random), random: random}
+	return &Source{objects: objects, bucket: cold.NewBucket(objects, random), random: random}
 }
 
 // patience is that of a running store, except for the total time. No restore is retried automatically, so a request
@@ -40,6 +42,9 @@ var patience = cold.Patience{Total: 2 * time.Minute}
 func (s *Source) Patiently(ctx context.Context, do func() error) error {
 	return cold.Patiently(ctx, patience, s.random, do)
 }
+
+// Tail returns the reader of the bucket's tail.
+func (s *Source) Tail() tail.Bucket { return tail.Bucket{Objects: s.objects, Patiently: s.Patiently} }
 
 // Look reads the head.
 func (s *Source) Look(ctx context.Context) (head cold.Head, err error) {

@@ -79,11 +79,14 @@ func TestARecordThatItsObjectLacksIsNotInTheBucket(t *testing.T) {
 
 func TestAckBucketAnswersForItsWholeBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, o := kit.WithBucket()
+		bucket, o := kit.WithBucket()
 		o.UploadEvery = time.Hour
 		d, s, st := kit.Active(t, o)
 		_, err := appendAcked(within(t, 2*time.Second), st)
 		kit.Expect(t, "an append does not wait for UploadEvery", err, nil)
+		bucket.SetScript(kit.Slow(time.Second))
+		_, err = appendAcked(within(t, time.Millisecond), st) // the next batch waits for this put
+		expectOnlyHere(t, err, 2, context.DeadlineExceeded)
 		ended := make(chan error)
 		go func() {
 			_, err := st.AppendBatch(kit.Ctx, kit.Batch(aof.AckBucket, []byte("a"), []byte("the middle"), []byte("c")))
@@ -91,7 +94,10 @@ func TestAckBucketAnswersForItsWholeBatch(t *testing.T) {
 		}()
 		synctest.Wait()
 		flip(d, s, "the middle")
-		expectOnlyHere(t, <-ended, 4, aof.ErrCorrupt)
+		expectOnlyHere(t, <-ended, 5, aof.ErrCorrupt)
+		if _, err = appendAcked(kit.Ctx, st); err != nil || len(tailOf(bucket)) == 0 {
+			t.Errorf("behind the damage: %v, with a tail of %v", err, tailOf(bucket))
+		}
 	})
 }
 

@@ -106,7 +106,12 @@ func TestAnObjectCountsOnlyOnceTheHeadNamesIt(t *testing.T) {
 			d, s, st := kit.Active(t, o)
 			_, err := appendAcked(kit.Ctx, st)
 			kit.Expect(t, "append", err, nil)
-			bucket.SetScript(kit.Fails(objecttest.Put, "owner", refused))
+			bucket.SetScript(func(r objecttest.Request) objecttest.Fault {
+				if isTail(r.Key) && r.Op == objecttest.Put {
+					return objecttest.Fault{Kind: objecttest.Deny}
+				}
+				return kit.Fails(objecttest.Put, "owner", refused)(r)
+			})
 			_, err = appendAcked(within(t, time.Minute), st)
 			expectOnlyHere(t, err, 2, aof.ErrUnavailable)
 			if n := len(keysOf(bucket, "packs/")); n != 2 {
@@ -308,6 +313,8 @@ func TestTheBucketIsBehindByUploadEveryAtMost(t *testing.T) {
 			t.Error("a stream that is created after a rest is not shipped")
 		}
 
+		s, _ = kit.Reopen(t, d, s, o)
+		kit.PassTime(time.Hour) // packs take the place of the last life's tail
 		requests = bucket.Requests()
 		kit.Reopen(t, d, s, o)
 		kit.PassTime(time.Hour)

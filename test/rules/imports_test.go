@@ -54,6 +54,7 @@ var importTable = map[string]row{
 	"aoftest":           {code: []string{".", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
 	"": {
 		code: []string{
+			"internal/tail",
 			"internal/lease", "internal/memory", "internal/backup", "internal/shipped", "internal/coordinator", "internal/mover", "internal/pace", "internal/notes", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/packs", "internal/inspect", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
 			"internal/kept",
 		},
@@ -75,8 +76,15 @@ var importTable = map[string]row{
 		},
 		tests: []string{"test/kit/barestore", "object/objecttest"},
 	},
+	"internal/tail": {
+		code: []string{
+			"internal/ledger", "internal/journal", "internal/catalog", "internal/segment", "internal/tier/cold", "object",
+			"internal/mark", "internal/ctxerr", "github.com/klauspost/compress/zstd",
+		},
+	},
 	"internal/shipped": {
 		code: []string{
+			"internal/tail",
 			"internal/ledger", "internal/journal", "internal/catalog", "internal/packs", "internal/tier/cold", "object",
 			"internal/ctxerr",
 		},
@@ -91,6 +99,7 @@ var importTable = map[string]row{
 	},
 	"internal/mover": {
 		code: []string{
+			"internal/tail",
 			"internal/shipped", "internal/lease",
 			"internal/pace", "internal/locator", "internal/retention", "internal/ledger", "internal/journal", "internal/catalog", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/notes", "internal/packs", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
 		},

@@ -68,6 +68,7 @@ type Bucket struct {
 	missing []uint64             // see Lacks
 	untold  bool                 // more packs are missing than a head can list
 	reach   uint64               // see Reaches
+	chain   Chain                // see Chains
 	there   time.Time            // when the newest snapshot was last seen
 
 	mu struct {
@@ -81,6 +82,7 @@ type State struct {
 	Claim   uint64   // of this life; 0 before it has taken the bucket
 	Shipped uint64   // the last decision that every later restore knows; set by Claim
 	Head    Head     // the head that tells of the decisions up to Shipped; it must not be changed
+	Chain   Chain    // of the last head that was seen, also in a bucket that is to be adopted
 	Fenced  error    // is ErrFenced once another life has taken the bucket
 	Old     int      // snapshots that are no longer needed and not deleted yet
 	Delete  error    // why the last delete of one failed, nil after a success
@@ -197,6 +199,7 @@ func (b *Bucket) Claim(ctx context.Context, known Standing) (claim, after uint64
 	b.mu.Lock()
 	b.noteSnapshotsLocked()
 	b.mu.state.Shipped, b.mu.state.Head, b.mu.state.Missing = h.LastSeq(), h, h.Missing
+	b.mu.state.Chain = h.Chain
 	b.mu.state.Empty, b.mu.state.Moved = version == "", version != "" && h.Place != b.place()
 	if after = h.Claim; known.Adopts { // the shipped decisions may be those of another history
 		b.mu.state.Shipped, b.mu.state.Missing, b.mu.state.Moved, after = 0, nil, version != "", 0
@@ -244,6 +247,7 @@ func (b *Bucket) land(ctx context.Context, next Head) error {
 			next.Place = b.place()
 		}
 	}
+	next.Prompt = b.head.Prompt || b.version == ""
 	info, err := b.putHead(ctx, &next, b.version)
 	switch {
 	case err == nil:
@@ -289,7 +293,7 @@ func (b *Bucket) resolve(ctx context.Context, serial uint64, put error) error {
 // adopt records h, which this life wrote, as the head in the bucket. The caller holds the token.
 func (b *Bucket) adopt(h Head, version string) {
 	if !b.taken {
-		b.put = h.Numbered
+		b.put, b.chain = h.Numbered, h.Chain
 	}
 	b.head, b.version, b.taken = h, version, true
 	b.wire.landed(&h, version)
@@ -301,6 +305,7 @@ func (b *Bucket) adopt(h Head, version string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.state.Claim, b.mu.state.Shipped, b.mu.state.Head = h.Claim, h.LastSeq(), h
+	b.mu.state.Chain = h.Chain
 	b.noteSnapshotsLocked()
 }
 
@@ -357,7 +362,7 @@ func (b *Bucket) shipInline(ctx context.Context, decisions [][]byte) error {
 	for _, d := range decisions {
 		next.Decisions = append(next.Decisions, slices.Clone(d))
 	}
-	next.Reach = b.reach
+	next.Reach, next.Chain = b.reach, b.chain
 	if n := next.inlineBytes(); n > MaxInlineBytes {
 		return fmt.Errorf("%w: decisions of %d bytes, at most %d go without", ErrWantsSnapshot, n, MaxInlineBytes)
 	}
@@ -431,6 +436,7 @@ func (b *Bucket) renewed(ref SnapshotRef) Head {
 	behind := min(ref.Seq-next.Snapshot.Seq, uint64(len(next.Decisions)))
 	next.Decisions = next.Decisions[behind:]
 	next.Former, next.Snapshot, next.Numbered, next.Reach = stays, ref, ref.Number, b.reach
+	next.Chain = b.chain
 	return next
 }
 

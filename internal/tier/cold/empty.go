@@ -19,10 +19,10 @@ func (t *Tier) Empty(ctx context.Context, o Object) (bool, error) {
 	defer done()
 	keeps, err := t.keepsOut(ctx)
 	if err == nil && keeps {
-		err = t.empty(ctx, o, Key(o.Claim, o.Pack))
+		err = t.empty(ctx, o, o.Key())
 	}
 	if err != nil {
-		return false, fmt.Errorf("empty the object of pack %d: %w", o.Pack, err)
+		return false, fmt.Errorf("empty %s: %w", o.Key(), err)
 	}
 	return keeps, nil
 }

@@ -9,7 +9,7 @@ import (
 // its erasure would stay for ever, because the catalog has forgotten it.
 const LandsWithin = 2 * time.Minute
 
-// Object names the object of a pack.
+// Object names the object of a pack, or one of the tail: see TailObject.
 type Object struct {
 	Pack  uint64
 	Claim uint64 // of the life that put it first

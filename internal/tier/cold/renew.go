@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync/atomic"
 
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/object"
@@ -36,6 +37,8 @@ type wire struct {
 	head    Head              // the newest head of this life that is known to have landed
 	version string            // of that head, "" before the bucket is taken
 	pending map[uint64]func() // the results of Tenancy.Putting for puts that may still land, by serial
+
+	own atomic.Value // version, for goroutines without the token
 }
 
 // maxPending is for how many unanswered puts the beginning is remembered. An older one that lands renews nothing.
@@ -60,6 +63,7 @@ func (w *wire) release() { <-w.token }
 // landed notes that the bucket has h, which this life has put.
 func (w *wire) landed(h *Head, version string) {
 	w.head, w.version = *h, version
+	w.own.Store(version)
 	if renew := w.pending[h.Serial]; renew != nil {
 		renew()
 	}

@@ -76,6 +76,7 @@ func (b *Bucket) Adopt(ctx context.Context, claim, epoch, seq uint64, snapshot [
 		next := Head{
 			Store: b.store, Taker: b.taker, Claim: claim, Epoch: max(epoch, b.head.Epoch),
 			Numbered: ref.Number, Snapshot: ref, Old: slices.Clone(b.head.Old), Missing: b.missing, Reach: b.reach,
+			Chain: b.chain,
 		}
 		for number := b.head.Numbered + 1; number < ref.Number; number++ { // of tries that failed
 			next.old(SnapshotKey{Claim: claim, Number: number})

@@ -44,7 +44,7 @@ func (t *Tier) Upload(ctx context.Context, k Known, data io.ReaderAt) error {
 
 // upload puts the object and checks it. It puts again only if no object is there, or the one in doubt still is.
 func (t *Tier) upload(ctx context.Context, o Object, body object.Body) error {
-	key := Key(o.Claim, o.Pack)
+	key := o.Key()
 	replaces := !t.Sound(o.Pack)
 	turn, opts := retry{begin: time.Now()}, object.PutOptions{IfAbsent: !replaces}
 	for marked := false; ; {
@@ -53,6 +53,8 @@ func (t *Tier) upload(ctx context.Context, o Object, body object.Body) error {
 			t.unanswered(o)
 		}
 		switch {
+		case put == nil && o.Pack&inTail != 0 && !t.objects.sumless.Load(): // an append may be waiting
+			return nil
 		case put == nil, errors.Is(put, object.ErrExists):
 		case temporary(put) && !errors.Is(put, object.ErrDenied): // the put may have taken effect
 		case errors.Is(put, object.ErrChecksum): // the put had no effect; the bytes may have been damaged in transit

@@ -1,0 +1,132 @@
+package tail
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/aof2/aof/internal/tier/cold"
+	"github.com/aof2/aof/object"
+)
+
+// The most requests at a time, and the most bytes that are fetched ahead.
+const (
+	atOnce     = 16
+	aheadBytes = 32 << 20
+)
+
+// Bucket reads chains. Any number of goroutines may use it.
+type Bucket struct {
+	Objects   object.Store
+	Patiently func(ctx context.Context, do func() error) error // repeats a request that got no answer
+}
+
+// AbsentError says that a piece has no object, or an empty one. Either the chain ends there, or the owner has deleted
+// the object after a later head, or the object is lost.
+type AbsentError struct{ Key string }
+
+func (e *AbsentError) Error() string { return e.Key + " is not in the bucket" }
+
+// Get returns one verified piece. The errors to tell apart are *AbsentError, cold.ErrDamaged and cold.ErrVersion.
+func (b Bucket) Get(ctx context.Context, claim, name uint64) (p *Piece, err error) {
+	key := cold.TailObject(claim, name).Key()
+	for range 2 { // a bit may have flipped in transit
+		var raw []byte
+		err = b.Patiently(ctx, func() (err error) {
+			raw, _, err = object.ReadAll(ctx, b.Objects, key, headerBytes+maxPiece)
+			if errors.Is(err, object.ErrChecksum) || errors.Is(err, object.ErrRange) {
+				err = fmt.Errorf("%w: %w", cold.ErrDamaged, err)
+			}
+			return err
+		})
+		switch {
+		case errors.Is(err, object.ErrNotFound), err == nil && len(raw) == 0:
+			return nil, &AbsentError{key}
+		case errors.Is(err, object.ErrArchived):
+			err = fmt.Errorf("%w: %w", cold.ErrUnavailable, err)
+		case err == nil:
+			if p, err = decode(raw, claim, name); err == nil {
+				return p, nil
+			}
+		}
+		if !errors.Is(err, cold.ErrDamaged) {
+			break
+		}
+	}
+	return nil, fmt.Errorf("read %s: %w", key, err)
+}
+
+// Listing is the objects that a chain had at one moment.
+type Listing struct {
+	cold.Chain // End is not 0
+	sizes      map[uint64]int64
+}
+
+// List finds the end of a chain: behind its last object that is not empty, unless the head has said where.
+func (b Bucket) List(ctx context.Context, c cold.Chain) (*Listing, error) {
+	l := &Listing{Chain: c, sizes: map[uint64]int64{}}
+	if c.Claim == 0 || c.End == c.First {
+		return l, nil
+	}
+	var all []cold.Listed
+	err := b.Patiently(ctx, func() (err error) { all, err = cold.ListTail(ctx, b.Objects, c.Claim); return err })
+	l.End = max(c.End, c.First)
+	for _, o := range all {
+		if l.sizes[o.Name()] = o.Size; c.End == 0 && o.Size > 0 {
+			l.End = max(l.End, o.Name()+1)
+		}
+	}
+	return l, err
+}
+
+// Size returns the size of a piece's object, -1 if there is none.
+func (l *Listing) Size(name uint64) int64 {
+	if size, listed := l.sizes[name]; listed {
+		return size
+	}
+	return -1
+}
+
+// Hole returns the name of the first piece that the listing lacks, or 0.
+func (l *Listing) Hole() uint64 {
+	for name := l.First; name < l.End; name++ {
+		if l.sizes[name] == 0 {
+			return name
+		}
+	}
+	return 0
+}
+
+// Read calls each with the pieces of a listing, in their order. It returns the name of the first piece for which each
+// has not succeeded. The errors are those of Get and each.
+func (b Bucket) Read(ctx context.Context, l *Listing, each func(*Piece) error) (next uint64, err error) {
+	for next = l.First; next < l.End; {
+		var pieces [atOnce]*Piece
+		var errs [atOnce]error
+		var gets sync.WaitGroup
+		n := uint64(0)
+		for bytes := int64(0); n < atOnce && next+n < l.End && bytes < aheadBytes; n++ {
+			i, name := n, next+n
+			bytes += l.sizes[name]
+			gets.Go(func() { pieces[i], errs[i] = b.Get(ctx, l.Claim, name) })
+		}
+		gets.Wait()
+		for i := range n {
+			if err = errs[i]; err == nil {
+				err = each(pieces[i])
+			}
+			if err != nil {
+				return next, err
+			}
+			next++
+		}
+	}
+	return next, nil
+}
+
+// Close puts an empty object at the end of a chain whose life has lost the bucket. So a put that this life had begun
+// cannot bring records there that have been forgotten meanwhile. No record depends on it, and a failure is ignored.
+func (b Bucket) Close(ctx context.Context, claim, end uint64) {
+	_, _ = b.Objects.Put(ctx, cold.TailObject(claim, end).Key(), object.Bytes(nil), object.PutOptions{IfAbsent: true})
+}
