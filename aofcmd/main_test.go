@@ -37,6 +37,9 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	time.Local = time.UTC
+	for _, name := range variablesSet() { // they may name a real store or server of the person who runs the tests
+		_ = os.Unsetenv(name)
+	}
 	os.Exit(buildAndTest(m))
 }
 
@@ -62,6 +65,10 @@ func buildAndTest(m *testing.M) int {
 	}
 	defer forget()
 	code := m.Run()
+	if left := variablesSet(); len(left) > 0 {
+		fmt.Fprintln(os.Stderr, "a test has left these set for the tests behind it:", left)
+		return 1
+	}
 	if err := goleak.Find(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
@@ -142,9 +149,7 @@ func (c *cli) pipe(stdin string, args ...string) result {
 	if c.server != "" {
 		where = map[string]string{"AOF_DIR": "", serverVariable: c.server, tokenVariable: c.token}
 	}
-	for name, value := range where {
-		c.t.Setenv(name, value)
-	}
+	setForCommands(c.t, where)
 	var stdout, stderr bytes.Buffer
 	code := Run(args, strings.NewReader(stdin), &stdout, &stderr)
 	return result{stdout.String(), stderr.String(), code}
