@@ -8,6 +8,7 @@ import (
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
+	"github.com/aof2/aof/internal/tier/warm"
 )
 
 // What could not be cut is forgotten with its file: as long as there is such a file, all are looked through each time.
@@ -71,5 +72,19 @@ func TestAMergeOnlyHoldsUpMending(t *testing.T) {
 	s.c.setMerging(0, nil)
 	if s.settle(); s.c.Looks() {
 		t.Error("it is still due")
+	}
+}
+
+// A pack that is gone may be put back, so it is left alone. That is no failed cut, which would end a waiting Upload.
+func TestAPackThatIsGoneFailsNoCut(t *testing.T) {
+	mem := memfs.New(1)
+	s := newTidal(t, mem, 2)
+	s.settle()
+	if err := errors.Join(s.c.snapshot(), s.c.snapshot(), s.c.recycle(1), mem.Remove(warm.Name(1))); err != nil {
+		t.Fatal(err)
+	}
+	s.warm.Doubt(1)
+	if err := s.c.mend(nil, 1); err != nil {
+		t.Error(err)
 	}
 }

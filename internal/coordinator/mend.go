@@ -268,8 +268,10 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 		}
 		gone = true
 	} else if k.from == nil {
-		if found, err := k.finds(open); err != nil || !found {
-			return err
+		if found, err := k.finds(open); err != nil {
+			return ct.uncut(p.File, err)
+		} else if !found {
+			return nil
 		}
 	}
 	if r := ct.cfg.WarmRoom; r != nil {
@@ -286,7 +288,10 @@ func (ct *cutter) isLost(pack uint64) (bool, error) {
 	damage, err := ct.cfg.Warm.Verify(context.Background(), pack, func() {})
 	ct.mu.Lock()
 	defer ct.mu.Unlock()
-	return err == nil && len(damage) > 0 || ct.mu.asked && errors.Is(err, fs.ErrNotExist), err
+	if errors.Is(err, fs.ErrNotExist) {
+		return ct.mu.asked, nil
+	}
+	return err == nil && len(damage) > 0, err
 }
 
 // orPack returns a source that reads records in a copy of a pack. For records that the copy lacks, it asks from,
@@ -346,7 +351,11 @@ func (ct *cutter) remake(k *packer, runs []catalog.Run, p *catalog.PackState, la
 		err = ct.checkBadSector(p, k.missing)
 	}
 	if err != nil {
-		return ct.uncut(p.File, fmt.Errorf("cut %s again: %w", name, errors.Join(err, ct.unwrite(k.pack))))
+		err = fmt.Errorf("cut %s again: %w", name, errors.Join(err, ct.unwrite(k.pack)))
+		if k.file == nil && errors.Is(err, fsys.ErrNoSpace) {
+			return err // an overtaken cut is tried again at once, and this one would be for as long as the disk is full
+		}
+		return ct.uncut(p.File, err)
 	}
 	if !gone && slices.Equal(catalog.Joined(k.missing), p.Missing) || k.file == nil && ct.awaitsObject(p, runs, k.missing) {
 		return ct.unwrite(k.pack) // the source has none of them either

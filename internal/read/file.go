@@ -137,7 +137,7 @@ func (f *File) readAt(p []byte, off int64, salvage bool) (int, error) {
 	n, err := f.read(h.File, p, off, salvage)
 	_ = h.Done() // an error in closing does not affect the bytes read
 	if f.shut.Load() {
-		return 0, ErrClosed
+		return 0, f.whyShut()
 	}
 	if errors.Is(err, io.EOF) && f.State() == StateSealed {
 		if end := int(min(int64(len(p)), f.Size()-off)); end > n { // truncated: the lost bytes are damage

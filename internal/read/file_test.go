@@ -90,3 +90,12 @@ func TestAFileGoesWhileSomebodyGoesOverIt(t *testing.T) {
 		})
 	}
 }
+
+// A recycled file is closed while its journal stays open. A caller without a lease must not hear of a closed journal.
+func TestARecycledFileIsStaleAndNotClosed(t *testing.T) {
+	f := NewFile(nil, "hot", 1, 1, StateSealed)
+	f.Retire()
+	if err := errors.Join(f.Close(), f.dropCache()); !errors.Is(err, ErrStale) || errors.Is(err, ErrClosed) {
+		t.Error(err)
+	}
+}

@@ -11,18 +11,26 @@ import (
 func (f *File) Use() (*fsys.Handle, error) {
 	for {
 		if f.shut.Load() {
-			return nil, ErrClosed
+			return nil, f.whyShut()
 		}
 		if h := f.handle.Load(); h != nil && h.Take() {
 			return h, nil
 		}
 		if err := f.openRead(); err != nil {
 			if f.shut.Load() {
-				return nil, ErrClosed // the file system may be closed too
+				return nil, f.whyShut() // the file system may be closed too
 			}
 			return nil, err
 		}
 	}
+}
+
+// whyShut returns the error for a use of the file after Close. A recycled file is closed while the journal stays open.
+func (f *File) whyShut() error {
+	if f.leases.Load() == 0 {
+		return fmt.Errorf("%s: %w", f.name, ErrStale)
+	}
+	return ErrClosed
 }
 
 // openRead opens the file for reading. If another reader has opened it meanwhile, that handle is kept.
