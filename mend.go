@@ -12,6 +12,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/coordinator"
 	"github.com/aof2/aof/internal/ctxerr"
+	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/locator"
@@ -44,6 +45,9 @@ type MendReport struct {
 // A pack or an object that is gone or damaged counts as lost if it has no other copy. If it was moved, or the bucket
 // keeps versions, put it back first. An object that an incomplete restore did not find is an exception. It can be put
 // back until its records are given up, or a backup has supplied some of them.
+//
+// No object counts as lost in a bucket that the store refuses. Mend then ends with the error of Upload: ErrFenced, or
+// a *MissingError for an incomplete copy of the bucket. The files on the disk have been replaced by then.
 func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendReport, error) {
 	if err := s.use(ctx); err != nil {
 		return nil, err
@@ -177,7 +181,13 @@ func (s *Store) lookIntoBucket(ctx context.Context) (there bool, err error) {
 	if err = translate(err); errors.Is(err, ErrUnavailable) {
 		return false, nil
 	}
-	for _, o := range m.Restock(missing) {
+	nowhere := m.Restock(missing)
+	if len(nowhere) > 0 {
+		if err := m.Vouch(ctx); err != nil {
+			return false, fmt.Errorf("no object counts as lost: %w", translate(err))
+		}
+	}
+	for _, o := range nowhere {
 		m.Bucket.Packs.Judge(o.ID, false)
 	}
 	return err == nil, err
@@ -331,6 +341,7 @@ func (s *Store) mend(ctx context.Context, name string, backup *View) error {
 func (s *Store) cutMended(ctx context.Context, from coordinator.Source, objects bool) error {
 	defer s.coordinator.Hurry()()
 	s.journal.GetReady()
+	began := s.coordinator.Acted().At()
 	s.coordinator.LookAgain(from, objects)
 	for acted := s.coordinator.Acted(); ; {
 		n := acted.At()
@@ -342,7 +353,12 @@ func (s *Store) cutMended(ctx context.Context, from coordinator.Source, objects 
 		if err := s.coordinator.LastError(coordinator.Cut); cutting && err != nil {
 			return translate(errors.Join(append(left, err)...))
 		}
+		again, err := s.coordinator.Hinders(began, coordinator.Cut)
+		if errors.Is(err, fsys.ErrNoSpace) { // the pack stays due until there is room
+			return s.full(err)
+		}
 		select {
+		case <-again:
 		case <-acted.Reached(n + 1):
 			if acted.Ended() {
 				return ErrClosed

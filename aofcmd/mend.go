@@ -102,7 +102,7 @@ func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most nu
 			return err
 		}
 		if _, err := s.Mend(ctx, nil, o); err != nil { // or damage in the open file would be found later
-			return err
+			return ifIncomplete(err)
 		}
 		missing = s.Missing()
 		if err := atMost(missing, most); err != nil {
@@ -288,7 +288,7 @@ func (a *app) mendFrom(ctx context.Context, backup string, o aof.VerifyOptions) 
 		return withBackup(ctx, a.dir, backup, s.End(), func(v *aof.View) error {
 			rep, err := s.Mend(ctx, v, o)
 			if err != nil {
-				return err
+				return ifIncomplete(err)
 			}
 			return a.mended(rep, s.Missing())
 		})

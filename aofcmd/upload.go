@@ -174,12 +174,19 @@ func arrived(before, after []aof.PackInfo) uploadReport {
 	return uploadReport{Packs: came.packs, Bytes: came.bytes, BucketPacks: all.packs, BucketBytes: all.bytes}
 }
 
+// ifIncomplete adds advice to the error of a bucket that is an incomplete copy.
+func ifIncomplete(err error) error {
+	lacks, is := errors.AsType[*aof.MissingError](err)
+	if !is {
+		return err
+	}
+	do := copyRest + ". If they are lost, `aof upload --new-bucket` goes on without them"
+	return &failure{code: exitDamage, what: missingText(lacks.Objects), do: do, err: err}
+}
+
 // explain joins what ended the upload with how far it came.
 func (r *uploadReport) explain(err error) error {
-	if lacks := (*aof.MissingError)(nil); errors.As(err, &lacks) {
-		err = &failure{code: exitDamage, what: missingText(lacks.Objects), do: copyRest + ". If they are lost, `aof upload --new-bucket` goes on without them", err: err}
-	}
-	if r.Packs == 0 {
+	if err = ifIncomplete(err); r.Packs == 0 {
 		return err
 	}
 	far := fmt.Sprintf("%s, %s, came into the bucket before", plural(r.Packs, "pack"), sizeText(r.Bytes))

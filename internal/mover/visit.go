@@ -99,6 +99,16 @@ func (m *Mover) Visit(ctx context.Context) error {
 	}
 }
 
+// Vouch returns nil if an object that the bucket lacks is lost. Otherwise it returns why the bucket may be the wrong
+// one: it may belong to a copy of the store, or be an incomplete copy of the right bucket.
+func (m *Mover) Vouch(ctx context.Context) error {
+	err := m.Visit(ctx)
+	if m.looked() && m.Fenced() == nil {
+		return nil // other failures, such as a refused upload, say nothing about whose bucket this is
+	}
+	return err
+}
+
 var errStopped = errors.New("mover: it has stopped")
 
 // visited reports whether the bucket is there, if a success is younger than there or a failure younger than away. If it

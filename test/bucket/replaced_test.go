@@ -81,7 +81,7 @@ type copiedInPart struct {
 	nowhere []string          // the keys of those of it that lie nowhere else
 }
 
-func openCopied(t *testing.T, anew bool) *copiedInPart {
+func openCopied(t *testing.T, anew bool, options func(*objecttest.Memory) *aof.Options) *copiedInPart {
 	t.Helper()
 	former := objecttest.NewMemory()
 	d, s, _, last := kit.Frozen(t, kit.Cold(former))
@@ -109,7 +109,7 @@ func openCopied(t *testing.T, anew bool) *copiedInPart {
 	}
 	kit.Expect(t, "close", s.Close(), nil)
 	d.ExpectDamage()
-	o := kit.Cold(c.bucket)
+	o := options(c.bucket)
 	o.NewBucket = anew
 	c.store = d.Open(o)
 	c.stream = kit.Stream(t, c.store, "s")
@@ -121,7 +121,7 @@ func openCopied(t *testing.T, anew bool) *copiedInPart {
 // while the store goes on. Once the rest was copied the store takes it by itself, and puts there what it has here.
 func TestABucketThatWasCopiedInPart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := openCopied(t, false)
+		c := openCopied(t, false, kit.Cold)
 		before, keys, here := head(c.bucket), c.bucket.Keys(), kit.Local(c.store)
 		for range 2 {
 			err := c.store.Upload(kit.Ctx)
@@ -161,7 +161,7 @@ func TestABucketThatWasCopiedInPart(t *testing.T) {
 // With NewBucket a store goes on with a bucket in which something is missing for good.
 func TestABucketIsTakenWithoutWhatIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := openCopied(t, true)
+		c := openCopied(t, true, kit.Cold)
 		kit.Expect(t, "upload", c.store.Upload(kit.Ctx), nil)
 		if keys := absentObjects(t, c.store); !slices.Equal(keys, c.nowhere) {
 			t.Errorf("missing are %q, and not %q", keys, c.nowhere)

@@ -78,6 +78,9 @@ func (b *Bucket) Adopt(ctx context.Context, claim, epoch, seq uint64, snapshot [
 			Numbered: ref.Number, Snapshot: ref, Old: slices.Clone(b.head.Old), Missing: b.missing, Reach: b.reach,
 			Chain: b.chain,
 		}
+		if !b.untold { // the bucket was compared, so the next life need not take it for a copy
+			next.Place = b.place()
+		}
 		for number := b.head.Numbered + 1; number < ref.Number; number++ { // of tries that failed
 			next.old(SnapshotKey{Claim: claim, Number: number})
 		}
