@@ -479,29 +479,3 @@ func liveRuns(cat *catalog.Catalog, file uint64) (runs []catalog.Run) {
 	}
 	return runs
 }
-
-// giveUpMissing gives up the records that the pack of a hot file lacks, because the file is about to be removed.
-func (kp *keeper) giveUpMissing(file uint64) error {
-	var open []catalog.Range
-	kp.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		f, _ := cat.File(file)
-		open, _ = cat.MissingIn(f.Pack)
-	})
-	if len(open) == 0 {
-		return nil
-	}
-	err := kp.decide(byKeeper, func(cat *catalog.Catalog) (catalog.Decision, error) {
-		f, _ := cat.File(file)
-		if open, _ = cat.MissingIn(f.Pack); len(open) == 0 {
-			return nil, errOvertaken
-		}
-		return catalog.GivenUp{Records: open}, nil
-	})
-	if errors.Is(err, errOvertaken) {
-		return nil
-	}
-	if err == nil {
-		kp.event(Event{Action: Action{Kind: Recycle, File: file}, GivenUp: open})
-	}
-	return err
-}
