@@ -47,6 +47,7 @@ func (s *aofStore) options(disk fsys.FS, o Setting) *aof.Options {
 		HotFileSize: o.HotFileSize, MaxUnflushed: o.MaxUnflushed, HotBudget: o.Budget, WarmBudget: o.WarmBudget, HotOnly: o.HotOnly, WhenFull: whenFull(o.Wait),
 		FS: disk, OnEvent: s.event, Now: o.Clock.Now, Cold: o.Cold, NewBucket: o.NewBucket, LocalAge: localAge(o), DeletedAge: deletedAge(o),
 		Retention: aof.Retention{MaxAge: time.Duration(o.Retain.AgeMs) * time.Millisecond}, RetentionShare: retainShare, RetentionManual: o.Retain.Manual,
+		UploadEvery: aof.Forever,
 	}
 }
 

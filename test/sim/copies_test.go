@@ -70,6 +70,7 @@ func (merging) Merge() (from int, fan int64) { return 4, 4 }
 func (w *twins) open(x *twin) {
 	w.t.Helper()
 	o := x.disk.Options(&aof.Options{HotFileSize: aoftest.SmallFile, Cold: w.bucket, LocalAge: time.Minute})
+	o.UploadEvery = aof.Forever
 	o.FS = merging{o.FS}
 	var err error
 	x.store, err = aof.Open(context.Background(), x.disk.Path(), o)

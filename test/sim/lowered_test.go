@@ -27,7 +27,7 @@ func TestALoweredBudgetNeverRefusesATrim(t *testing.T) {
 				l.o.WarmBudget = 3 * coordinator.LeastWarmBudget(l.o.HotFileSize)
 			}
 			if rng.IntN(3) == 0 {
-				l.o.Cold = objecttest.NewMemory()
+				l.o.Cold, l.o.UploadEvery = objecttest.NewMemory(), aof.Forever
 			}
 			l.live(500 + rng.IntN(3000))
 			for range 1 + rng.IntN(6) {
