@@ -12,7 +12,6 @@ import (
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
-	"github.com/aof2/aof/internal/mover"
 	"github.com/aof2/aof/internal/snapshot"
 	"github.com/aof2/aof/internal/tier/warm"
 )
@@ -39,7 +38,7 @@ func Open(ctx context.Context, dir string, opts *Options) (*Store, error) {
 	var s *Store
 	at := site{fs: o.FS}
 	if err = at.hold(ctx, dir, &o); err == nil && o.Lease > 0 {
-		s, err = awaitTurn(ctx, dir, &o, at)
+		s, err = newCandidate(dir, &o, at, newEventFeed(&o)).await(ctx)
 	} else if err == nil {
 		s = newStore(dir, &o, at)
 		err = s.open(ctx)
@@ -128,7 +127,7 @@ func (s *Store) open(ctx context.Context) (err error) {
 	s.leading.keep(bucket)
 	s.coordinator = coordinator.New(coordinator.Config{
 		FS: s.room, Journal: s.journal, Ledger: s.ledger, Warm: s.tier, WarmRoom: s.warmRoom, HotOnly: s.opts.HotOnly, Merge: mergeOf(s.opts.FS), SliceHolds: sliceHolds(s.opts.FS), MostUncut: uncutOf(s.opts.FS), LocalAge: s.opts.LocalAge, DeletedAge: s.opts.deletedAge(), Retain: s.opts.retain(), Store: l.store, Snapshots: l.snapshots, Event: s.acted, Yield: yieldsOf(s.fs),
-		Bucket: bucket, MoveEvent: func(e mover.Event) { s.leading.moved(e); s.events.mover(e) },
+		Bucket: bucket, MoveEvent: s.leading.listener(s.events.mover),
 	})
 	if !s.recovery.Clean && !keepsNames(s.fs) {
 		s.recovery.Notes = append(s.recovery.Notes, noNames)

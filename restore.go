@@ -121,6 +121,10 @@ type restore struct {
 	source  *shipped.Source
 	bucket  *cold.Bucket // once it is taken over
 	result  Restored
+
+	// For the takeover of a machine with a lease; otherwise nil.
+	leased *cold.Bucket                             // takes the bucket
+	vacate func(*cold.Head, *catalog.Catalog) error // is called before the directory is changed
 }
 
 // foresee reports what run would do if it began now.
@@ -158,6 +162,11 @@ func (r *restore) run(ctx context.Context, dir string) error {
 	if err := r.take(dir); err != nil {
 		return err
 	}
+	return r.fill(ctx, head, k)
+}
+
+// fill takes the bucket, and makes the store in the directory. k is what head tells of.
+func (r *restore) fill(ctx context.Context, head cold.Head, k *shipped.Known) error {
 	taken, err := r.takeOver(ctx)
 	if err != nil {
 		return err
@@ -170,6 +179,9 @@ func (r *restore) run(ctx context.Context, dir string) error {
 		}
 	}
 	cat, err := catalog.Restored(k.Catalog, taken.Claim)
+	if err == nil && r.vacate != nil {
+		err = r.vacate(&taken, cat.Clone())
+	}
 	if err != nil {
 		return err
 	}
@@ -266,7 +278,9 @@ func (r *restore) lacksTail(l *tail.Listing, name uint64) error {
 // and lost it to another store.
 func (r *restore) takeOver(ctx context.Context) (taken cold.Head, err error) {
 	err = r.source.Patiently(ctx, func() (err error) {
-		r.bucket = cold.NewBucket(r.objects, r.random)
+		if r.bucket = r.leased; r.bucket == nil {
+			r.bucket = cold.NewBucket(r.objects, r.random)
+		}
 		taken, err = r.bucket.TakeOver(ctx)
 		return err
 	})

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/aof2/aof/internal/coordinator"
@@ -19,13 +21,22 @@ import (
 type leading struct {
 	store    *Store
 	replaces *cold.Head // see cold.Tenancy
+	took     takeover
 	keeper   *lease.Keeper
+	serves   atomic.Bool // Open has returned the store
 
-	tookOver time.Time
-	from     string
+	roster *lease.Roster
+	cancel context.CancelFunc // ends the reading of the roster
+	reader sync.WaitGroup
 
 	drains  bool  // Close was called
 	lacking error // why the bucket may lack something after drain
+}
+
+// takeover is when a machine took the bucket, and the lease of the machine that had it before.
+type takeover struct {
+	at   time.Time
+	from cold.Lease
 }
 
 // lead opens a store and takes its bucket. After an error the store is closed, and the lock is still held.
@@ -34,11 +45,18 @@ func (l *leading) lead(ctx context.Context, s *Store) error {
 	if err := s.open(ctx); err != nil {
 		return err
 	}
-	err := l.take(ctx)
-	if err != nil {
+	if err := l.take(ctx); err != nil {
 		_ = s.close() // no caller has appended
+		return err
 	}
-	return err
+	l.serves.Store(true)
+	if !l.took.at.IsZero() {
+		s.events.emit(Event{Kind: EventTookOver, Detail: "this machine has taken over from " + nameIn(l.took.from)})
+	}
+	ctx, l.cancel = context.WithCancel(context.Background())
+	l.roster = lease.NewRoster(s.opts.Cold)
+	l.reader.Go(func() { l.roster.Run(ctx) })
+	return nil
 }
 
 // keep puts journal and bucket under the lease, before the journal starts.
@@ -93,10 +111,18 @@ func (l *leading) take(ctx context.Context) error {
 	}
 }
 
-// moved ends the lease if an event says that the mover has stopped for good. Another machine can do better then.
-func (l *leading) moved(e mover.Event) {
-	if l != nil && mover.IsFenced(e.Err) {
-		l.keeper.Lose(e.Err)
+// listener returns the function for the mover's events, which passes them on to tell. If the mover has stopped for
+// good, the lease is lost instead: another machine can do better then.
+func (l *leading) listener(tell func(mover.Event)) func(mover.Event) {
+	if l == nil {
+		return tell
+	}
+	return func(e mover.Event) {
+		if mover.IsFenced(e.Err) && (e.Move.Kind != mover.Visit || errors.Is(e.Err, cold.ErrFenced)) {
+			l.keeper.Lose(e.Err)
+		} else {
+			tell(e)
+		}
 	}
 }
 
@@ -104,16 +130,16 @@ func (l *leading) moved(e mover.Event) {
 func (l *leading) tell(now lease.Status) {
 	s := l.store
 	switch {
+	case !l.serves.Load():
 	case now.Lost != nil:
-		if s.uploads.mover.Fenced() == nil { // otherwise the mover has reported it
-			s.events.emit(Event{Kind: EventFenced, Err: translate(now.Lost)})
-		}
+		s.events.emit(Event{Kind: EventFenced, Err: translate(now.Lost)})
 	case now.Lapsed:
 		why := cmp.Or(now.Trouble, errors.New("the bucket has not answered in time, or this machine has slept"))
 		s.events.emit(Event{Kind: EventLapsed, Err: fmt.Errorf(
 			"%w: the lease of %v has run out, and appends wait until it is renewed: %w", ErrUnavailable, s.opts.Lease, why)})
 	default:
 		s.uploads.mover.Retry()
+		s.uploads.ask() // the pause after the failed uploads may be long by now
 		s.events.emit(Event{Kind: EventRenewed, Detail: "the lease holds again, and appends go on"})
 	}
 }
@@ -124,26 +150,51 @@ func (l *leading) turn() Turn {
 	now := l.keeper.Status()
 	t := Turn{
 		Lease: o.Lease, Leads: true, Lapsed: now.Lapsed, Left: now.Left, Leader: o.Name, Address: o.Address,
-		TookOver: l.tookOver, From: l.from, Changed: next,
+		TookOver: l.took.at, From: l.took.from.Name, Changed: next,
+	}
+	for _, f := range l.roster.Followers() {
+		t.Followers = append(t.Followers, Follower(f))
 	}
 	if now.Lost != nil {
-		t.Leads, t.Lost = false, translate(now.Lost)
+		t.Leads, t.Lost, t.Followers = false, translate(now.Lost), nil
 		t.Lease, t.Leader, t.Address = now.By.Length, now.By.Name, now.By.Address
 	}
 	return t
 }
 
-// drain refuses further appends, and uploads the accepted ones.
+// drain refuses further appends, and uploads the accepted ones. It prefers packs, because the next leader need not read
+// them before it begins. If they take too long, the tail will do.
 func (l *leading) drain() {
 	if l == nil || l.keeper.Status().Lost != nil {
 		return
 	}
-	s := l.store
+	s, u := l.store, l.store.uploads
 	s.journal.RefuseCallers()
+	u.ask() // so that the last records do not wait for the packs
 	ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
 	defer cancel()
-	passed, err := s.uploads.all(ctx)
+	half, cancel := context.WithTimeout(ctx, s.opts.CloseTimeout/2)
+	defer cancel()
+	passed, err := u.all(half)
+	if err != nil && l.flush(ctx) {
+		passed, err = nil, nil
+	}
 	l.drains, l.lacking = true, errors.Join(append(passed, err)...)
+}
+
+// flush asks for one more upload, and reports whether the bucket has everything after it.
+func (l *leading) flush(ctx context.Context) bool {
+	u := l.store.uploads
+	if l.store.journal.WaitAccepted(ctx) != nil {
+		return false
+	}
+	no := u.ask()
+	select {
+	case <-u.done.Reached(no):
+	case <-ctx.Done():
+	}
+	last := u.ended.Load()
+	return last.no >= no && last.err == nil && len(last.passed) == 0
 }
 
 // closing ends the waits for the lease, which would keep the store's goroutines from ending.
@@ -161,6 +212,10 @@ func (l *leading) stop(durable bool) {
 		return
 	}
 	l.keeper.Stop()
+	if l.cancel != nil {
+		l.cancel()
+		l.reader.Wait()
+	}
 	if !l.drains || l.keeper.Status().Lost != nil {
 		return
 	}

@@ -1,9 +1,301 @@
 package aof
 
-import "context"
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
 
-// awaitTurn opens the store when it is this machine's turn. The caller holds the lock.
-func awaitTurn(ctx context.Context, dir string, o *Options, at site) (*Store, error) {
-	s := newStore(dir, o, at)
-	return s, new(leading).lead(ctx, s)
+	"github.com/aof2/aof/internal/ctxerr"
+	"github.com/aof2/aof/internal/lease"
+	"github.com/aof2/aof/internal/mark"
+	"github.com/aof2/aof/internal/shipped"
+	"github.com/aof2/aof/internal/tier/cold"
+	"github.com/aof2/aof/object"
+)
+
+// candidate is a machine that waits for its turn. It watches the head of the bucket, and opens the store when the rules
+// of package lease allow that. Any goroutine may call turn and take; the other methods are for one at a time.
+type candidate struct {
+	site   // held by the caller, and then by the store that await returns
+	dir    string
+	opts   *Options
+	events *eventFeed
+	behind func() time.Duration // for the leader's list of followers; may be nil
+
+	bucket    *cold.Bucket // only looks
+	source    *shipped.Source
+	announcer *lease.Announcer
+	random    func() uint64
+	zero      time.Time // of the steady clock
+	watch     lease.Watch
+
+	holds    *holding   // nil until the directory is read, and after it has changed
+	past     suspicions // of that directory
+	seen     bool       // a look has shown a head
+	probed   bool       // the bucket has passed the probe
+	problem  error      // why the last attempt failed: to probe, to keep records, or to take over
+	again    time.Time  // no such attempt is made before then
+	failures int        // attempts to lead, in a row, in which the bucket answered and was of no use
+	took     takeover   // the one that filled the directory, zero for none
+	said     string     // in the last EventWaiting
+	unheard  bool       // the last announcement failed
+
+	takes   chan chan error // requests to take over at once, each with room for its answer
+	asked   []chan error    // those that wait for their answer
+	changed mark.Mark       // counts the changes of the leader
+	mu      struct {
+		sync.Mutex
+		leader  cold.Lease
+		problem error
+	}
+}
+
+// The times of a candidate.
+const (
+	lookWithin  = 5 * time.Second  // for one look at the head
+	probeWithin = 20 * time.Second // for a probe
+	triesAgain  = 2 * time.Second  // the pause after a failed attempt that has not taken the bucket
+)
+
+// newCandidate makes no request. The caller holds the lock of the directory.
+func newCandidate(dir string, o *Options, at site, events *eventFeed) *candidate {
+	random := randomOf(o.FS)
+	return &candidate{
+		site: at, dir: dir, opts: o, events: events, random: random, zero: time.Now(), takes: make(chan chan error),
+		bucket: cold.NewBucket(o.Cold, random), source: shipped.NewSource(o.Cold, random),
+		announcer: lease.NewAnnouncer(o.Cold, o.Name, o.Address, random()),
+	}
+}
+
+// await returns the open store when it is this machine's turn. After an error it may be called again.
+func (c *candidate) await(ctx context.Context) (*Store, error) {
+	defer c.announcer.Withdraw()
+	for {
+		s, pause, err := c.step(ctx)
+		if s == nil && ctx.Err() != nil {
+			err = ctxerr.Error(ctx)
+			if problem := c.turn().Problem; problem != nil {
+				err = fmt.Errorf("%w; this machine could not take its turn: %w", err, problem)
+			}
+		}
+		if s != nil || err != nil {
+			c.answer(err)
+			return s, err
+		}
+		select {
+		case <-time.After(pause):
+		case answer := <-c.takes:
+			c.asked, c.again = append(c.asked, answer), time.Time{}
+		case <-ctx.Done():
+		}
+	}
+}
+
+// step looks at the head, and does what follows from it. It returns the store, the pause before the next step, or an
+// error that waiting does not mend.
+func (c *candidate) step(ctx context.Context) (s *Store, pause time.Duration, err error) {
+	if c.holds == nil {
+		if c.holds, err = readHolding(ctx, c.fs, c.opts); err != nil {
+			return nil, 0, err
+		}
+	}
+	limited, cancel := context.WithTimeout(ctx, lookWithin)
+	head, err := c.bucket.Look(limited)
+	if err != nil && limited.Err() != nil {
+		err = fmt.Errorf("read the head of the bucket: %w: no answer within %v", object.ErrUnavailable, lookWithin)
+	}
+	cancel()
+	switch {
+	case ctx.Err() != nil:
+		return nil, 0, nil
+	case errors.Is(err, cold.ErrNoHead) && !c.seen:
+		return c.lead(ctx, nil)
+	case err != nil && !c.seen && !errors.Is(err, object.ErrUnavailable):
+		return nil, 0, err
+	case err != nil:
+		c.say(c.leader(), translate(err))
+		c.answer(translate(err))
+		return nil, c.watch.Pause(), nil
+	}
+	c.seen = true
+	c.watch.Saw(&head, time.Since(c.zero))
+	return c.act(ctx, &head)
+}
+
+// act is step after a look that has succeeded.
+func (c *candidate) act(ctx context.Context, head *cold.Head) (s *Store, pause time.Duration, err error) {
+	stand, err := c.holds.stand(head, c.opts, c.past)
+	if err != nil {
+		return nil, 0, err
+	}
+	if len(c.asked) > 0 && stand != atHome && c.watch.Alive() {
+		c.answer(fmt.Errorf("%w: %s is alive: it changed the head of the bucket %v ago", ErrFenced,
+			nameIn(head.Lease), c.watch.Still().Round(time.Second)))
+	}
+	due := c.watch.MayTake() || len(c.asked) > 0 && c.watch.Quiet()
+	switch {
+	case stand == atHome:
+		return c.lead(ctx, nil)
+	case time.Now().Before(c.again):
+	case due && (stand == aCopy || head.LastSeq() == 0):
+		return c.lead(ctx, head)
+	case due:
+		if c.attempt(c.takeOver(ctx, head)) {
+			return nil, 0, nil
+		}
+	default:
+		c.attempt(c.getReady(ctx, head, stand))
+	}
+	if ctx.Err() == nil {
+		c.say(head.Lease, c.problem)
+		c.announce(ctx)
+	}
+	return nil, c.watch.Pause(), nil
+}
+
+// attempt notes the outcome of an attempt, and reports whether it has succeeded.
+func (c *candidate) attempt(err error) bool {
+	if c.problem = nil; err == nil {
+		return true
+	}
+	err = restoreError(c.dir, err)
+	if c.answer(err); errors.Is(err, ErrFenced) { // another machine was faster, or the owner is back
+		return false
+	}
+	c.problem = err
+	if soon := time.Now().Add(c.jitter(triesAgain)); soon.After(c.again) {
+		c.again = soon
+	}
+	return false
+}
+
+// jitter is between half of d and d, so that machines that fail together do not try again together.
+func (c *candidate) jitter(d time.Duration) time.Duration {
+	return d/2 + time.Duration(c.random()%uint64(d/2))
+}
+
+// mostFailures is how often a machine tries to lead with a bucket that answers, but fails the probe. The probes of two
+// machines can spoil each other.
+const mostFailures = 5
+
+// lead opens the store that the directory holds, or begins one. If replaces is not nil, the store takes the bucket only
+// by replacing that very head. The results are those of step.
+func (c *candidate) lead(ctx context.Context, replaces *cold.Head) (*Store, time.Duration, error) {
+	l := &leading{replaces: replaces, took: c.took}
+	if replaces != nil {
+		l.took = takeover{c.opts.Now(), replaces.Lease}
+	}
+	c.past.copied = replaces != nil // an attempt writes into the directory that it is at home
+	s := newStore(c.dir, c.opts, c.site)
+	s.events, c.holds = c.events, nil
+	err := l.lead(ctx, s)
+	switch {
+	case err == nil:
+		return s, 0, nil
+	case errors.Is(err, cold.ErrAlive), errors.Is(err, cold.ErrOtherStore):
+		return nil, c.jitter(triesAgain / 10), nil
+	case errors.Is(err, cold.ErrFenced), errors.Is(err, lease.ErrLost) && !errors.Is(err, cold.ErrNoHead):
+		c.past.outdated = true
+		return nil, c.jitter(triesAgain / 10), nil
+	case errors.Is(err, object.ErrUnavailable):
+		c.failures = 0
+	case errors.Is(err, object.ErrDenied), !errors.Is(err, cold.ErrUnavailable), c.failures == mostFailures:
+		c.failures = 0
+		return nil, 0, err
+	default:
+		c.failures++
+	}
+	c.say(c.leader(), translate(err))
+	c.answer(translate(err))
+	return nil, c.jitter(triesAgain), nil
+}
+
+// nameIn names the owner of a bucket for a message.
+func nameIn(l cold.Lease) string {
+	if l.Length == 0 {
+		return "a store without a lease"
+	}
+	return l.Name
+}
+
+func (c *candidate) leader() cold.Lease {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.leader
+}
+
+// say notes for which machine this one waits, and why it could not take over. It reports a change as an event.
+func (c *candidate) say(leader cold.Lease, problem error) {
+	detail := fmt.Sprintf("%s leads, with a lease of %v; this machine waits for its turn", leader.Name, leader.Length)
+	switch {
+	case !c.seen:
+		detail = "this machine waits for the bucket"
+	case leader.Length == 0:
+		detail = "the bucket has an owner without a lease"
+		problem = cmp.Or(problem, errNoLease)
+	}
+	c.mu.Lock()
+	other := leader.Name != c.mu.leader.Name || leader.Address != c.mu.leader.Address
+	c.mu.leader, c.mu.problem = leader, problem
+	c.mu.Unlock()
+	if other {
+		c.changed.Advance(c.changed.At() + 1)
+	}
+	if says := fmt.Sprint(detail, problem != nil); says != c.said { // the text of a problem may differ each time
+		c.said = says
+		c.events.emit(Event{Kind: EventWaiting, Detail: detail, Err: problem})
+	}
+}
+
+var errNoLease = fmt.Errorf("%w: its owner has no lease, so nothing takes over by itself; "+
+	"give the owner a lease, or use `aof take` if it is gone", ErrFenced)
+
+// announce makes this machine known to the leader. It reports the first failure in a row.
+func (c *candidate) announce(ctx context.Context) {
+	var behind time.Duration
+	if c.behind != nil {
+		behind = c.behind()
+	}
+	err := c.announcer.Announce(ctx, behind, c.turn().Problem)
+	if err != nil && !c.unheard && ctx.Err() == nil {
+		c.events.emit(Event{Kind: EventFailed, Err: translate(err)})
+	}
+	c.unheard = c.announcer.Failed()
+}
+
+// turn is the Turn of a machine that waits.
+func (c *candidate) turn() Turn {
+	changed := c.changed.Reached(c.changed.At() + 1)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l := c.mu.leader
+	return Turn{Lease: l.Length, Leader: l.Name, Address: l.Address, Problem: c.mu.problem, Changed: changed}
+}
+
+// take makes await take over before the lease has run out, also from an owner without a lease. It returns nil when
+// await has the store, and once ended is closed. ErrFenced: there are signs of life, or another machine was faster.
+func (c *candidate) take(ctx context.Context, ended <-chan struct{}) error {
+	answer := make(chan error, 1)
+	for takes := c.takes; ; takes = nil {
+		select {
+		case takes <- answer:
+		case err := <-answer:
+			return err
+		case <-ended:
+			return nil
+		case <-ctx.Done():
+			return ctxerr.Error(ctx)
+		}
+	}
+}
+
+// answer ends the calls of take.
+func (c *candidate) answer(err error) {
+	for _, to := range c.asked {
+		to <- err
+	}
+	c.asked = nil
 }

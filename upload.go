@@ -154,6 +154,9 @@ func (s *Store) uploadErr() error {
 	}
 	_, away := m.Met()
 	trouble, _ := m.Trouble()
+	if s.leading != nil {
+		trouble = cmp.Or(s.leading.keeper.Status().Lost, trouble)
+	}
 	return translate(cmp.Or(m.Fenced(), trouble, away, m.Bound()))
 }
 
@@ -229,6 +232,7 @@ func (u *uploads) uploading(goal *mover.Goal, act uint64, moved bool) (again <-c
 // removed first.
 //
 // Call it also to confirm that a store which was copied or moved has no other copy in use: see EventMoved.
+// With a Lease it does no more than that: it never takes the bucket from another machine.
 func (s *Store) AdoptBucket(ctx context.Context) error {
 	m := s.coordinator.Mover()
 	if m == nil {
@@ -236,6 +240,12 @@ func (s *Store) AdoptBucket(ctx context.Context) error {
 	}
 	if err := s.use(ctx); err != nil {
 		return err
+	}
+	if s.leading != nil { // the bucket is this store's already, or must not be taken from the leader
+		if s.Turn().Leads {
+			m.Bucket.Home.Confirm()
+		}
+		return cmp.Or(s.Turn().Lost, s.Upload(ctx))
 	}
 	s.journal.GetReady()
 	m.Adopt()

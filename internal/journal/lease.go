@@ -1,6 +1,11 @@
 package journal
 
-import "github.com/aof2/aof/internal/mark"
+import (
+	"cmp"
+	"context"
+
+	"github.com/aof2/aof/internal/mark"
+)
 
 // Lease says whether this machine may acknowledge frames. Package lease implements it, above this package.
 type Lease interface {
@@ -22,6 +27,17 @@ func (j *Journal) RefuseCallers() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.mu.leaving = true
+}
+
+// WaitAccepted returns when all frames are durable that were accepted before the call.
+func (j *Journal) WaitAccepted(ctx context.Context) error {
+	j.mu.Lock()
+	r := j.mu.gather
+	if r.buf == nil {
+		r = j.mu.writing
+	}
+	j.mu.Unlock()
+	return cmp.Or(j.Wait(ctx, Ticket{round: r}), j.Err())
 }
 
 // leaseRefuses returns the answer to a caller while the lease does not hold, and nil otherwise.

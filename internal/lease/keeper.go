@@ -213,7 +213,9 @@ func (k *Keeper) renew(ctx context.Context) {
 			continue
 		}
 		next := time.Now().Add(min(time.Second, k.cfg.Lease.Length/12))
-		if err := k.bucket.Renew(ctx); err != nil && ctx.Err() == nil {
+		if err := k.bucket.Renew(ctx); errors.Is(err, cold.ErrFenced) {
+			k.Lose(err)
+		} else if err != nil && ctx.Err() == nil {
 			k.update(func(s *Status) { s.Trouble = err })
 		}
 		sleep(ctx, time.Until(next), nil)

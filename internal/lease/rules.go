@@ -9,6 +9,7 @@
 package lease
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/aof2/aof/internal/tier/cold"
@@ -65,6 +66,7 @@ type Watch struct {
 	lease   cold.Lease
 	since   time.Duration // the answer that first showed this head
 	looked  time.Duration // the newest answer
+	resumed time.Duration // the first answer after a long silence of the bucket, 0 for none
 	changed bool          // another head was seen before this one
 }
 
@@ -72,6 +74,8 @@ type Watch struct {
 func (w *Watch) Saw(h *cold.Head, answered time.Duration) {
 	if h.Taker != w.taker || h.Serial != w.serial {
 		*w = Watch{taker: h.Taker, serial: h.Serial, lease: h.Lease, since: answered, changed: w.serial != 0}
+	} else if w.resumed == 0 && answered-w.looked >= w.lease.Length/2 {
+		w.resumed = answered
 	}
 	w.looked = answered
 }
@@ -81,16 +85,34 @@ func (w *Watch) Still() time.Duration { return w.looked - w.since }
 
 // Left is for how much longer the head has to stand still. The tenth that is added to the lease covers clocks that
 // run at different speeds.
-func (w *Watch) Left() time.Duration { return w.lease.Length + w.lease.Length/10 - w.Still() }
+//
+// If the bucket was away, it was probably away for the owner too. The owner then gets one more lease to come back,
+// because it may have records that the bucket lacks.
+func (w *Watch) Left() time.Duration {
+	left := w.lease.Length + w.lease.Length/10 - w.Still()
+	if w.resumed != 0 {
+		return max(left, w.resumed+w.lease.Length-w.looked)
+	}
+	return left
+}
 
 // MayTake reports whether the machine may take over, by replacing the very head of the last look. A head without a
 // lease is never taken over.
 func (w *Watch) MayTake() bool { return w.lease.Length > 0 && (w.lease.GivenBack || w.Left() <= 0) }
 
+// listens is for how long a head without a lease is watched for signs of life. It is also the longest time for which a
+// head that was never seen to change is watched.
+const listens = 10 * time.Second
+
+// calm is for how long the head of a living owner may stand still.
+func (w *Watch) calm() time.Duration { return cmp.Or(w.lease.Length/2, listens) }
+
 // Alive reports whether there are signs of life: the head was seen to change, and the next renewal is not late yet.
-func (w *Watch) Alive() bool {
-	return w.changed && !w.lease.GivenBack && w.Still() < w.lease.Length/2
-}
+func (w *Watch) Alive() bool { return w.changed && !w.lease.GivenBack && w.Still() < w.calm() }
+
+// Quiet reports whether the head was watched for long enough to say that there are no signs of life. A person may have
+// the machine take over then.
+func (w *Watch) Quiet() bool { return !w.Alive() && w.Still() >= min(w.calm(), listens) }
 
 // lookEvery is the longest pause between two looks.
 const lookEvery = time.Second

@@ -147,6 +147,11 @@ func OpenHome(fsy fsys.FS, claim uint64, now func() time.Time) *Home {
 	return h
 }
 
+// Settle notes that a store which is about to be restored in fsy is the only one in use: it was never elsewhere.
+func Settle(fsy fsys.FS, now func() time.Time) error {
+	return (&Home{fs: fsy, now: now}).write(state{Place: fsy.Where()})
+}
+
 // Came says what differs from where the store was, "" if nothing does. The second time it says nothing.
 func (h *Home) Came() (from string) {
 	h.mu.Lock()

@@ -188,6 +188,7 @@ var importTable = map[string]row{
 	"test/read":      ofPromise,
 	"test/tiers":     ofPromise,
 	"test/bucket":    ofPromise,
+	"test/pair":      ofPromise,
 	"test/backup":    ofPromise,
 	"test/retention": ofPromise,
 	"test/room":      ofPromise,

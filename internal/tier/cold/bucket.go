@@ -207,7 +207,7 @@ func (b *Bucket) Claim(ctx context.Context, known Standing) (claim, after uint64
 		b.mu.state.Others = version != "" && known.strange(&h) != ""
 	}
 	b.mu.Unlock()
-	if h.Store != known.Store { // see mayFollow
+	if b.supplants(&h) {
 		after = 0
 	}
 	return b.next(max(h.Claim, known.claim())), after, nil

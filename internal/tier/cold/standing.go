@@ -50,6 +50,22 @@ func (s *Standing) strange(h *Head) (why string) {
 	return fmt.Sprintf("it is under claim %016x, of which this directory does not know", h.Claim)
 }
 
+// Knows reports whether a life of this directory has decided a claim.
+func (s *Standing) Knows(claim uint64) bool {
+	return slices.ContainsFunc(s.Terms, func(t Term) bool { return t.Claim == claim })
+}
+
+// Follows reports whether the directory can go on from a head of its store. If it cannot and err is nil, the bucket has
+// gone on without the directory. err is ErrFenced if the directory is a backup, or if the bucket is the older one.
+func (s *Standing) Follows(h *Head) (ok bool, err error) {
+	why := s.strange(h)
+	if why != "" && (s.Parted || len(s.Terms) > 0 && turn(h.Claim) < turn(s.Terms[0].Claim)) {
+		return false, fmt.Errorf("%w: %s; name an empty directory to follow, or open this one without a lease "+
+			"and use `aof upload --adopt` or AdoptBucket", ErrFenced, why)
+	}
+	return why == "", nil
+}
+
 // mayBegin says why this life may not make the head, which is missing.
 func (b *Bucket) mayBegin(missing error) error {
 	switch {
@@ -69,7 +85,7 @@ func (b *Bucket) mayFollow(h *Head) error {
 	if !b.mayReplace(h) {
 		return ErrAlive
 	}
-	if b.tenancy.Replaces != nil && h.LastSeq() == 0 { // the owner died in its first Open, so its store is unknown
+	if b.supplants(h) {
 		return nil
 	}
 	if h.Store != b.store {
@@ -83,6 +99,9 @@ func (b *Bucket) mayFollow(h *Head) error {
 	}
 	return nil
 }
+
+// supplants reports whether h is to be replaced, and tells of no store yet: its owner died in its first Open.
+func (b *Bucket) supplants(h *Head) bool { return b.tenancy.Replaces != nil && h.LastSeq() == 0 }
 
 // mayReplace reports whether the tenancy allows to take the bucket by replacing h.
 func (b *Bucket) mayReplace(h *Head) bool {
@@ -102,6 +121,9 @@ func (b *Bucket) fence(why string) error {
 		do = "give this one a bucket of its own; if the original is gone, `aof upload --adopt` or AdoptBucket makes this one its successor"
 	}
 	err := fmt.Errorf("%w: %s; local records stay readable, and nothing more is uploaded; %s, and then the bucket loses the records that this directory does not have", ErrFenced, why, do)
+	if b.tenancy.Lease.Length > 0 {
+		err = fmt.Errorf("%w: %s; close the store, and open it again to wait for the next turn", ErrFenced, why)
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.state.Fenced = err

@@ -26,13 +26,22 @@ func (b *Bucket) Take(ctx context.Context, claim, epoch uint64) error {
 
 // TakeOver takes the bucket for a store that is to be restored from it. The life that had the bucket is fenced from
 // then on. TakeOver returns the new head. The errors to tell apart are ErrAlive and those of Look. After any error, a
-// retry needs a new Bucket: this one may have had the bucket for a moment, and lost it.
+// retry needs a new Bucket, because this one may have had the bucket for a moment and lost it. With Tenancy.Replaces it
+// does not: then the bucket is taken once at most.
 func (b *Bucket) TakeOver(ctx context.Context) (Head, error) {
 	b.force = true
 	for range maxTries {
 		h, version, err := b.look(ctx)
 		if err != nil {
 			return Head{}, err
+		}
+		if h.Taker == b.taker && b.tenancy.Replaces != nil { // the put of an earlier call has arrived
+			if err := b.wire.acquire(ctx); err != nil {
+				return Head{}, err
+			}
+			b.adopt(h, version)
+			b.wire.release()
+			return h.clone(), nil
 		}
 		if !b.mayReplace(&h) {
 			return Head{}, ErrAlive

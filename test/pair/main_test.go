@@ -1,0 +1,11 @@
+// Package pair tests through the public API that machines which share a bucket take turns: never do two acknowledge at
+// once, and no record that the bucket has acknowledged is lost.
+package pair_test
+
+import (
+	"testing"
+
+	"go.uber.org/goleak"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
