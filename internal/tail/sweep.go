@@ -73,7 +73,10 @@ func (w *Writer) sweep(ctx context.Context, empties bool) (left Left, err error)
 			all = append(all, cold.Listed{Object: o, Size: -1})
 		}
 	}
-	all = slices.DeleteFunc(all, func(o cold.Listed) bool { return o.Claim > claim || !superfluous(o.Object, chain) })
+	all = slices.DeleteFunc(all, func(o cold.Listed) bool {
+		begunSince := o.Claim == claim && chain.Claim != claim // the listing may be much younger than chain
+		return o.Claim > claim || begunSince || !superfluous(o.Object, chain)
+	})
 	stay := uint64(0)
 	for batch := range slices.Chunk(all, atOnce) {
 		var errs [atOnce]error

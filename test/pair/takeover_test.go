@@ -167,6 +167,24 @@ func TestAMachineThatTakesBackKeepsOnlyWhatTheBucketLacks(t *testing.T) {
 	})
 }
 
+// The listing for the deletion of the former chain is answered when the new chain has begun.
+func TestASlowSweepAfterATakeoverSparesTheNewTail(t *testing.T) {
+	inWorld(t, func(w *world) {
+		a, b := w.pair()
+		b.line.wrap(func(_ context.Context, op objecttest.Op, key string, do func() error) error {
+			if op == objecttest.List && key == "tail/" {
+				<-time.After(5 * time.Second)
+			}
+			return do()
+		})
+		a.append(aof.AckBucket, "two").dies()
+		b.leads(waits+looks).append(aof.AckBucket, "three", "four", "five")
+		pass(term)
+		b.dies()
+		w.machine("c").start().leads(waits+looks).has("one", "two", "three", "four", "five")
+	})
+}
+
 func TestATakeoverThatLastsLongIsRenewed(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a, b := w.pair()
