@@ -12,7 +12,7 @@ help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 check: ## Format, vet, lint, layering, released API, tests at their whole size and race tests: run it before you send a change
-	RACE_ALL=1 .ci/run modules format vet lint layering api whole race
+	AOF_TESTS=whole RACE_ALL=1 .ci/run modules format vet lint layering api whole crash race
 
 fmt: ## Format the way `make check` wants it
 	.ci/linter fmt

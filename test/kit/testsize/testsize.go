@@ -1,5 +1,5 @@
-// Package testsize says how much tests do. They run small unless AOF_TESTS is "whole", the size at which .ci/run takes
-// them, or "long", for hours.
+// Package testsize says how much tests do. They run small unless AOF_TESTS is "whole", the size of make check,
+// or "long", for hours.
 package testsize
 
 import (
