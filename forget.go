@@ -38,6 +38,9 @@ type ForgetOptions struct {
 // ErrUnavailable. A backup has no objects, because the bucket is the original's. Open a backup without the bucket, or
 // Forget does nothing and returns ErrFenced. Call Forget in the original too.
 //
+// Forget also clears the records of that name which a takeover took back from this machine: see ListKept. With Before,
+// they go if a record since that takeover goes.
+//
 // Forget cannot see copies: snapshots of the disk, older versions of objects, backups, buckets that the store used
 // before, and other copies of the directory.
 //
@@ -48,12 +51,14 @@ func (s *Store) Forget(ctx context.Context, name string, o ForgetOptions) error 
 	if err := s.mayForget(ctx); err != nil {
 		return err
 	}
+	choice := keptByName(s.ledger, name, o)
 	before, err := s.deleteOrTrim(ctx, name, o)
 	if err != nil {
 		return err
 	}
+	wasKept, stays := forgetKept(ctx, fsys.Guard(s.fs, s.lock), choice)
 	// This runs even if no stream was found: hot files may hold a deleted stream that the catalog no longer knows.
-	if err := s.removeCopies(ctx, before); err != nil || len(before) > 0 {
+	if err := cmp.Or(s.removeCopies(ctx, before), stays); err != nil || len(before) > 0 || wasKept {
 		return err
 	}
 	return noneLeft(name)
@@ -62,7 +67,8 @@ func (s *Store) Forget(ctx context.Context, name string, o ForgetOptions) error 
 // ForgetAll is Forget for all streams that the function is selects, such as those of one person. The function is called
 // for each existing stream, and for each deleted one of which records may be left. So repeating the call continues the
 // work after any error, a restart or a restore. ForgetAll returns nil when nothing is left. A pack with records of
-// several of these streams is rewritten only once.
+// several of these streams is rewritten only once. The function is also called for the streams that ListKept lists,
+// with the id 0 if this store never had them.
 func (s *Store) ForgetAll(ctx context.Context, is func(name string, id uint32) bool) error {
 	if err := s.mayForget(ctx); err != nil {
 		return err
@@ -85,7 +91,8 @@ func (s *Store) ForgetAll(ctx context.Context, is func(name string, id uint32) b
 	if err := s.trimDurable(ctx); err != nil { // some may have been deleted a moment ago
 		return err
 	}
-	return s.removeCopies(ctx, before)
+	_, stays := forgetKept(ctx, fsys.Guard(s.fs, s.lock), keptBy(is))
+	return cmp.Or(s.removeCopies(ctx, before), stays)
 }
 
 // mayForget returns an error if nothing can be forgotten now. It is called before anything is deleted.

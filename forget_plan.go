@@ -22,7 +22,8 @@ type ForgetPlan struct {
 	Records uint64 // how many records can be read now and would be forgotten
 	// Files and Objects hold records to be forgotten, or may hold some that were deleted or trimmed earlier. Forget
 	// removes them, or rewrites them without these records. Files are relative to the store's directory, and Objects are
-	// keys in its bucket. A backup has no Objects, because they are the original's.
+	// keys in its bucket. A backup has no Objects, because they are the original's. A directory of ListKept
+	// stands for its files.
 	Files, Objects []string
 	// Until is not zero if another copy of the store may need some of the objects: Forget cannot finish before then.
 	// AdoptBucket ends this wait.
@@ -84,7 +85,11 @@ func (v *View) PlanForget(name string, o ForgetOptions) (ForgetPlan, error) {
 	if err := v.foresee(&p, before, hot); err != nil {
 		return ForgetPlan{}, err
 	}
-	p.Files = append(hot, p.Files...)
+	inKept, err := planKept(v.fs, keptByName(v.loaded.ledger, name, o))
+	if err != nil {
+		return ForgetPlan{}, err
+	}
+	p.Files = slices.Concat(hot, p.Files, inKept)
 	v.loaded.ledger.Read(func(c *catalog.Catalog) { p.givesUp(c, before) })
 	if len(p.Files)+len(p.Objects) == 0 && live.Ordinal == 0 && o.ID == 0 {
 		return ForgetPlan{}, noneLeft(name)

@@ -69,8 +69,7 @@ func ListKept(ctx context.Context, dir string, opts *Options) ([]Kept, error) {
 	}
 	var all []Kept
 	for _, store := range stores {
-		k, _ := describeKept(ctx, fsy, store)
-		all = append(all, k)
+		all = append(all, describeKept(ctx, fsy, store).Kept)
 	}
 	if ctx.Err() != nil {
 		return nil, ctxerr.Error(ctx)
@@ -78,11 +77,19 @@ func ListKept(ctx context.Context, dir string, opts *Options) ([]Kept, error) {
 	return all, nil
 }
 
-// describeKept joins the note of a kept store with its streams. noted has the note's entry for each of k.Streams.
-func describeKept(ctx context.Context, fsy fsys.FS, dir string) (k Kept, noted []kept.Stream) {
+// keptStore is a Kept with the facts that Forget needs.
+type keptStore struct {
+	Kept
+	noted     []kept.Stream // the note's entry for each of Streams, with its name
+	leftovers bool          // a stream was deleted in the kept store, and may not be forgotten yet
+	unread    error         // why the streams are not known
+}
+
+// describeKept joins the note of a kept store with its streams.
+func describeKept(ctx context.Context, fsy fsys.FS, dir string) *keptStore {
 	store := fsys.Sub(fsy, dir)
 	note, found := kept.ReadNote(store)
-	k = Kept{Dir: dir, Since: note.At, To: note.To, Problem: note.Problem}
+	k := &keptStore{Kept: Kept{Dir: dir, Since: note.At, To: note.To, Problem: note.Problem}}
 	if !found {
 		k.Problem = "its note is missing or damaged"
 	}
@@ -90,12 +97,12 @@ func describeKept(ctx context.Context, fsy fsys.FS, dir string) (k Kept, noted [
 	_, k.Bytes, _ = kept.Files(fsy, dir)
 	k.Damaged, _, _ = kept.Files(fsy, dir+"/"+kept.Old)
 	if begun, err := journal.Begun(store); err == nil && !begun && found && len(note.Streams) == 0 {
-		return k, nil
+		return k
 	}
 	v, err := Inspect(ctx, dir, &Options{FS: store})
 	if err != nil {
-		k.Problem = err.Error()
-		return k, nil
+		k.Problem, k.unread = err.Error(), err
+		return k
 	}
 	defer func() { _ = v.Close() }() // it was only read
 	entries := map[uint32][]kept.Stream{}
@@ -108,15 +115,18 @@ func describeKept(ctx context.Context, fsy fsys.FS, dir string) (k Kept, noted [
 			entries[info.ID] = []kept.Stream{{}}
 		}
 		for _, n := range entries[info.ID] {
-			k.Streams, noted = append(k.Streams, keptStream(name, &n, info.Records())), append(noted, n)
+			n.Name = name
+			k.Streams, k.noted = append(k.Streams, keptStream(&n, info.Records())), append(k.noted, n)
 		}
+		delete(entries, info.ID)
 	}
-	return k, noted
+	k.leftovers = len(entries) > 0 || !found
+	return k
 }
 
-func keptStream(name string, n *kept.Stream, records uint64) KeptStream {
+func keptStream(n *kept.Stream, records uint64) KeptStream {
 	s := KeptStream{
-		Name: name, Unreadable: kept.Count(n.Unreadable),
+		Name: n.Name, Unreadable: kept.Count(n.Unreadable),
 		Created: n.Created, Deleted: n.Deleted, TrimmedBefore: Seq(n.Trimmed), Limited: n.Limited,
 	}
 	if !n.Deleted {

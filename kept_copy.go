@@ -51,7 +51,7 @@ func keepAndClear(ctx context.Context, fsy fsys.FS, opts *Options, theirs winner
 func finishKept(ctx context.Context, fsy fsys.FS, opts *Options) error {
 	made, err := kept.Finish(fsy)
 	for _, dir := range made {
-		k, _ := describeKept(context.WithoutCancel(ctx), fsy, dir)
+		k := describeKept(context.WithoutCancel(ctx), fsy, dir)
 		k.tell(newEventFeed(opts))
 	}
 	return err

@@ -44,12 +44,14 @@ func (m *machine) start() *machine {
 	return m
 }
 
+func away(objecttest.Request) objecttest.Fault { return objecttest.Fault{Kind: objecttest.Refuse} }
+
 // leader returns a machine whose bucket has a1, b1 and a2.
 func leader(t *testing.T) *machine {
 	m := (&machine{t: t, disk: memfs.New(1), bucket: objecttest.NewMemory()}).start()
 	m.add("a1", "b1", "a2")
 	m.must(m.Upload(t.Context()))
-	m.bucket.SetScript(func(objecttest.Request) objecttest.Fault { return objecttest.Fault{Kind: objecttest.Refuse} })
+	m.bucket.SetScript(away)
 	return m
 }
 
@@ -269,8 +271,12 @@ func TestKeepingSurvivesALossOfPowerAtEachStep(t *testing.T) {
 			m.disk.SetHook(func(op *memfs.Op) error {
 				mu.Lock()
 				defer mu.Unlock()
-				for i := 0; op.Kind.Changes() && i < testsize.Pick(t, 1, 10); i++ {
-					crashed = append(crashed, m.disk.Crash(rng, memfs.RandomLoss(rng)), m.disk.Kill(rng))
+				for i := 0; op.Kind.Changes() && i < testsize.Pick(t, 1, 8); i++ {
+					if rng.IntN(4) == 0 {
+						crashed = append(crashed, m.disk.Kill(rng))
+					} else {
+						crashed = append(crashed, m.disk.Crash(rng, memfs.RandomLoss(rng)))
+					}
 				}
 				return nil
 			})

@@ -118,11 +118,12 @@ store has uploaded there, on any machine and while the store goes on. They need 
 directory, and only the right to read the bucket.
 
 These verbs need the store for themselves: append, cat, seal, upload, hydrate, evict,
-trim, retention run, retention set, rm, forget, mend and serve. While aof serve has it open, all but
-serve work as well, through the server. The verbs ls, info, segments, verify, backup,
-journal, retention show, retention plan, cat --read-only and cat -f only look. They take no
-lock, so they work alongside a running program and on a read-only disk, and show the state
-at the moment they start. So does cat where the program that has the store open runs no verbs.
+trim, retention run, retention set, rm, forget, mend, kept append and serve. While aof serve
+has it open, all but serve work as well, through the server. The verbs ls, info,
+segments, verify, backup, journal, retention show, retention plan, cat --read-only and cat -f
+only look. They take no lock, so they work alongside a running program and on a read-only
+disk, and show the state at the moment they start. So does cat where the program that has the
+store open runs no verbs.
 
 Results go to stdout. Notes and errors, with advice on what to do, go to stderr. With
 --json, a verb prints its report as one JSON object on one line; its help shows which. If
@@ -181,7 +182,7 @@ func (a *app) rootCommand() *cobra.Command {
 		a.lsCommand(), a.infoCommand(), a.topCommand(), a.segmentsCommand(), a.verifyCommand(), a.journalCommand(),
 		a.sealCommand(), a.trimCommand(), a.retentionCommand(), a.rmCommand(), a.forgetCommand(),
 		a.uploadCommand(), a.hydrateCommand(), a.evictCommand(), a.backupCommand(), a.mendCommand(), a.restoreCommand(), a.probeCommand(),
-		a.serveCommand(), a.tokenCommand(),
+		a.serveCommand(), keptCommand(a), a.tokenCommand(),
 		a.configCommand(), a.versionCommand(), a.completionCommand(), a.manCommand(),
 		a.benchCommand(), a.demoCommand(), a.demoWriterCommand(),
 	)

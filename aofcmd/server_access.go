@@ -97,7 +97,7 @@ func ofBackup(args []string) (aofhttp.Right, string, error) {
 var needsNoStore = []string{"aof", "help", "version", "completion", "man", "probe", "bench", "demo", "demo-writer", cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd}
 
 // asksItself are the verbs that ask a server by themselves, instead of running there.
-var asksItself = []string{"top"}
+var asksItself = []string{"kept", "top"}
 
 // admit is called before every verb. It finds out whether the store is on another machine, and refuses what does not work there, or what
 // somebody on another machine may not do here.
@@ -203,6 +203,7 @@ func (a *app) chooseServer(cmd *cobra.Command) (err error) {
 	switch {
 	case text == "" || slices.Contains(needsNoStore, cmd.Name()):
 		return nil
+	case cmd.Name() == "kept": // the directory has the records, and the server gets them
 	case a.serverURL != "" && cmd.Flags().Changed("dir"):
 		return usagef("give one of them", "--dir and --server exclude each other: each names a store")
 	case a.serverURL == "" && os.Getenv("AOF_DIR") != "":

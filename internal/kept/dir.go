@@ -118,7 +118,7 @@ func mkdir(fsy fsys.FS, dir string) error {
 
 // Commit ends the old store. The copy in dir has to be durable. Finish does the rest.
 func Commit(fsy fsys.FS, dir string, n *Note) error {
-	if err := notes.Write(fsys.Sub(fsy, dir), noteName, n); err != nil {
+	if err := WriteNote(fsys.Sub(fsy, dir), n); err != nil {
 		return err
 	}
 	if err := mkdir(fsy, dir+"/"+Old); err != nil {
@@ -274,7 +274,7 @@ func RemoveAll(fsy fsys.FS, dir string) error {
 func Files(fsy fsys.FS, dir string) (paths []string, bytes int64, err error) {
 	entries, err := list(fsy, dir)
 	for _, e := range entries {
-		below, size, failed := []string{dir + "/" + e.Name}, max(e.Size, e.Allocated), error(nil)
+		below, size, failed := []string{path.Join(dir, e.Name)}, max(e.Size, e.Allocated), error(nil)
 		if e.Dir {
 			below, size, failed = Files(fsy, below[0])
 		}

@@ -61,3 +61,6 @@ func extend(ranges []Range, first, last uint64) []Range {
 
 // ReadNote returns the note of a kept store, and whether it has one that can be read.
 func ReadNote(store fsys.FS) (Note, bool) { return notes.Read[Note](store, noteName) }
+
+// WriteNote replaces the note of a kept store, durably.
+func WriteNote(store fsys.FS, n *Note) error { return notes.Write(store, noteName, n) }

@@ -35,7 +35,7 @@ var importTable = map[string]row{
 	"internal/records": {code: []string{"internal/human", "internal/logfile", "internal/wire"}},
 	"aofcmd": {
 		code:  []string{".", "aofclient", "aofhttp", "aofhttp/tokenfile", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/demo", "internal/follow", "internal/records", "internal/settings", "internal/serve", "internal/wire", "internal/human", "object", "object/location", "github.com/pelletier/go-toml/v2", "github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys/", "golang.org/x/term"},
-		tests: []string{"aoftest", "object/objecttest", "test/kit", "internal/catalog", "internal/tier/cold", "github.com/klauspost/compress/zstd"},
+		tests: []string{"internal/kept", "aoftest", "object/objecttest", "test/kit", "internal/catalog", "internal/tier/cold", "github.com/klauspost/compress/zstd"},
 	},
 	"internal/checkup":  {code: []string{".", "internal/budget", "internal/wire", "internal/human", "object"}},
 	"internal/page":     {code: []string{"docs"}},
