@@ -51,6 +51,9 @@ type BackupReport struct {
 // backup is being made there), ErrUnavailable (with All, the bucket does not answer) and ErrStale (the store removed
 // files faster than they were copied).
 func (s *Store) Backup(ctx context.Context, dir string, o *BackupOptions) (*BackupReport, error) {
+	if s = present(s); s.follower != nil {
+		return nil, errFollowerBackup
+	}
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
@@ -61,6 +64,9 @@ func (s *Store) Backup(ctx context.Context, dir string, o *BackupOptions) (*Back
 // BackupArchive is Backup into a tar archive, which is written to w. Extracting the archive into an empty directory
 // yields the store. An incomplete archive yields no store. The tar headers name the owner of the store.
 func (s *Store) BackupArchive(ctx context.Context, w io.Writer, o *BackupOptions) (*BackupReport, error) {
+	if s = present(s); s.follower != nil {
+		return nil, errFollowerBackup
+	}
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}

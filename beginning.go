@@ -17,7 +17,7 @@ import (
 //
 // The errors are those of CreateStream and AppendBatch. ErrExists: a stream of that name exists; append to it.
 func (s *Store) BeginStream(ctx context.Context, name string, o *StreamOptions, b *Batch) (*Stream, error) {
-	if err := s.use(ctx); err != nil {
+	if err := inTurn(ctx, &s); err != nil {
 		return nil, err
 	}
 	batch := b.journal()
@@ -40,7 +40,7 @@ func (s *Store) BeginStream(ctx context.Context, name string, o *StreamOptions, 
 			return d, err
 		}, batch, func(lane *journal.Lane, made journal.Ticket) {
 			st.lane, st.ticket = lane, made
-			s.keep(st)
+			st.keep()
 			s.streamed.add(made, Event{Kind: EventCreated, Time: st.created, Stream: name, StreamID: lane.Ordinal})
 		})
 		return t, s.refusal(err)

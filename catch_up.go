@@ -14,7 +14,8 @@ import (
 // Cuts happen by themselves while the store is open, but Close abandons the one in progress. So a
 // program that has the store open only for a moment at a time calls CatchUp before Close.
 func (s *Store) CatchUp(ctx context.Context) error {
-	if err := s.use(ctx); err != nil || s.opts.HotOnly {
+	s = present(s)
+	if err := s.use(ctx); err != nil || s.opts.HotOnly || s.follower != nil {
 		return err
 	}
 	defer s.coordinator.Hurry()()

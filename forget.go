@@ -48,6 +48,9 @@ type ForgetOptions struct {
 // an empty object under the same key, which is deleted later. Forget waits out the two minutes only in a bucket where
 // deleted objects keep their keys (object.Probe.MarksCount).
 func (s *Store) Forget(ctx context.Context, name string, o ForgetOptions) error {
+	if err := inTurn(ctx, &s); err != nil {
+		return err
+	}
 	if err := s.mayForget(ctx); err != nil {
 		return err
 	}
@@ -70,6 +73,9 @@ func (s *Store) Forget(ctx context.Context, name string, o ForgetOptions) error 
 // several of these streams is rewritten only once. The function is also called for the streams that ListKept lists,
 // with the id 0 if this store never had them.
 func (s *Store) ForgetAll(ctx context.Context, is func(name string, id uint32) bool) error {
+	if err := inTurn(ctx, &s); err != nil {
+		return err
+	}
 	if err := s.mayForget(ctx); err != nil {
 		return err
 	}

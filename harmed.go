@@ -142,6 +142,7 @@ func (h *harmed) of(ordinal uint32) (all []Damage) {
 // Damage leaves the list when the file or object is removed or replaced, when its records are trimmed or deleted, or
 // when Verify has read everything without finding it again.
 func (s *Store) Damaged() (left []KnownDamage) {
+	s = present(s)
 	places := map[uint32][]PlaceInfo{}
 	for _, k := range s.damaged() {
 		if _, looked := places[k.ordinal]; !looked && k.First != 0 {
@@ -264,6 +265,7 @@ func (s *Store) acted(e coordinator.Event) {
 // NoteDamage adds damage to the list of Damaged. It is for damage that another program found in the same directory, or
 // that was known when the store was last open.
 func (s *Store) NoteDamage(found []KnownDamage) {
+	s = present(s)
 	for _, d := range found {
 		switch id := idIn(d.File); {
 		case s.renews(d.File):
@@ -300,6 +302,7 @@ func (s *Store) doubtObject(pack uint64, key string) {
 // bucket too if cold is true. Damage there that was not found again is removed from the list of Damaged. After
 // Store.Verify this call is not needed.
 func (s *Store) NoteIntact(since time.Time, cold bool) {
+	s = present(s)
 	s.events.harmed.forget(func(k *harm) bool { return k.Again.Before(since) && (cold || !k.isInBucket()) })
 }
 
@@ -309,6 +312,7 @@ func (s *Store) NoteIntact(since time.Time, cold bool) {
 //
 // False means that the damage may still exist. Mended does not read the file itself; Verify does.
 func (s *Store) Mended(d Damage) bool {
+	s = present(s)
 	dir, _ := path.Split(d.File)
 	id := idIn(d.File)
 	switch {

@@ -52,6 +52,10 @@ type HydrateOptions struct {
 // store has no bucket, HotOnly is set, or the range ends before it begins. ErrNotFound,
 // ErrReadOnly, ErrClosed.
 func (st *Stream) TryHydrate(o HydrateOptions) error {
+	st, err := st.leading()
+	if err != nil {
+		return err
+	}
 	w, err := st.wish(o, false)
 	if w == nil {
 		return err
@@ -63,8 +67,8 @@ func (st *Stream) TryHydrate(o HydrateOptions) error {
 // request is withdrawn, unless a TryHydrate or another Hydrate has asked for the same range. Packs
 // that have arrived stay.
 func (st *Stream) Hydrate(ctx context.Context, o HydrateOptions) error {
-	if ctx.Err() != nil {
-		return ctxerr.Error(ctx)
+	if err := streamInTurn(ctx, &st); err != nil {
+		return err
 	}
 	var harmed error
 	if o.Verify {
@@ -285,6 +289,9 @@ type KeptPack struct {
 // cannot be asked. ErrInvalid: the store has no bucket, HotOnly is set, or the range ends before it
 // begins.
 func (st *Stream) Evict(ctx context.Context, o EvictOptions) (*EvictReport, error) {
+	if err := streamInTurn(ctx, &st); err != nil {
+		return nil, err
+	}
 	if o.To != 0 && o.From > o.To {
 		return nil, invalidf("EvictOptions ends with record %d, before it begins with %d", o.To, o.From)
 	}
@@ -299,6 +306,9 @@ func (st *Stream) Evict(ctx context.Context, o EvictOptions) (*EvictReport, erro
 
 // Evict is Stream.Evict for all packs.
 func (s *Store) Evict(ctx context.Context) (*EvictReport, error) {
+	if err := inTurn(ctx, &s); err != nil {
+		return nil, err
+	}
 	return s.evict(ctx, func(c *catalog.Catalog) (packs []uint64, _ error) {
 		for p := range c.Stored() {
 			packs = append(packs, p.Pack)

@@ -25,6 +25,9 @@ import (
 // ctx, ErrFenced, ErrReadOnly, ErrClosed, or ErrCorrupt if the record was damaged before it reached the bucket.
 // ErrInvalid: the store has no bucket, or no such record has been accepted.
 func (st *Stream) WaitInBucket(ctx context.Context, seq Seq) error {
+	if st = st.present(); st.store.follower != nil {
+		return st.WaitDurable(ctx, seq) // a follower knows only of records that the bucket has
+	}
 	if st.store.uploads == nil {
 		return errNoBucket("WaitInBucket")
 	}
@@ -37,6 +40,9 @@ func (st *Stream) WaitInBucket(ctx context.Context, seq Seq) error {
 // InBucket returns the newest record that is known to be in the bucket, 0 for none. The first call of a life asks the
 // bucket, and fails with ErrUnavailable if it does not answer. ErrInvalid: the store has no bucket.
 func (st *Stream) InBucket(ctx context.Context) (Seq, error) {
+	if st = st.present(); st.store.follower != nil {
+		return Seq(st.lane.Durable()), nil
+	}
 	u := st.store.uploads
 	if err := u.look(ctx, "InBucket"); err != nil {
 		return 0, err

@@ -22,6 +22,7 @@ func (s *Store) Streams() iter.Seq2[string, StreamInfo] { return s.StreamsAfter(
 // show a list page by page.
 func (s *Store) StreamsAfter(name string) iter.Seq2[string, StreamInfo] {
 	return func(yield func(string, StreamInfo) bool) {
+		s := present(s)
 		var names []catalog.Named
 		s.ledger.Read(func(c *catalog.Catalog) { names = c.NamesAfter(name) })
 		for _, n := range names {
@@ -39,7 +40,7 @@ func (s *Store) StreamsAfter(name string) iter.Seq2[string, StreamInfo] {
 // StreamNames returns the names of the streams that begin with prefix, sorted. Unlike Streams, it gathers no other
 // information about them.
 func (s *Store) StreamNames(prefix string) (names []string) {
-	s.ledger.Read(func(c *catalog.Catalog) {
+	present(s).ledger.Read(func(c *catalog.Catalog) {
 		for st := range c.Unsorted() {
 			if strings.HasPrefix(st.Name, prefix) {
 				names = append(names, st.Name)
@@ -55,7 +56,7 @@ func (s *Store) StreamNames(prefix string) (names []string) {
 // for one stream.
 func (s *Store) FilesAfter(id uint64) iter.Seq[FileInfo] {
 	return func(yield func(FileInfo) bool) {
-		for _, f := range s.journal.Files() {
+		for _, f := range present(s).journal.Files() {
 			if f.ID <= id {
 				continue
 			}
@@ -74,6 +75,7 @@ func (s *Store) FilesAfter(id uint64) iter.Seq[FileInfo] {
 // Packs, it looks at one pack at a time, and leaves out which records they hold. Use it to show a list page by page.
 func (s *Store) PacksAfter(id uint64) iter.Seq[PackInfo] {
 	return func(yield func(PackInfo) bool) {
+		s := present(s)
 		var ids []uint64
 		s.ledger.Read(func(c *catalog.Catalog) { ids = c.PackIDsAfter(id) })
 		for _, id := range ids {

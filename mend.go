@@ -49,7 +49,7 @@ type MendReport struct {
 // No object counts as lost in a bucket that the store refuses. Mend then ends with the error of Upload: ErrFenced, or
 // a *MissingError for an incomplete copy of the bucket. The files on the disk have been replaced by then.
 func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendReport, error) {
-	if err := s.use(ctx); err != nil {
+	if err := inTurn(ctx, &s); err != nil {
 		return nil, err
 	}
 	if backup != nil && backup.End().Store != s.End().Store {

@@ -23,7 +23,7 @@ type MissingRecords struct {
 
 // Missing lists the records that are missing, by stream. It leaves out damaged records that have another copy. It
 // also leaves out damage that no read has met yet: Verify finds that.
-func (s *Store) Missing() []MissingRecords { return missingIn(s.ledger) }
+func (s *Store) Missing() []MissingRecords { return missingIn(present(s).ledger) }
 
 // Missing lists the records that are missing, as Store.Missing does.
 func (v *View) Missing() []MissingRecords { return missingIn(v.loaded.ledger) }
@@ -69,7 +69,7 @@ func missingAt(cat *catalog.Catalog, ranges []catalog.Range, file string) (missi
 // them as damage, and the damaged file may be removed. Reading them stays ErrCorrupt, unless Mend finds them in a
 // backup after all. Records that are not missing stay as they are.
 func (s *Store) GiveUp(ctx context.Context, records []MissingRecords) error {
-	if err := s.use(ctx); err != nil {
+	if err := inTurn(ctx, &s); err != nil {
 		return err
 	}
 	t, err := s.decide(ctx, func(c *catalog.Catalog) (catalog.Decision, error) {

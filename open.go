@@ -160,6 +160,10 @@ func (s *Store) open(ctx context.Context) (err error) {
 // Close gives the lease back, and a waiting machine takes over at once. Otherwise an [EventFailed] says why not.
 func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
+		if s.follower != nil {
+			s.closeErr = s.follower.close()
+			return
+		}
 		s.leading.drain()
 		s.closeErr = errors.Join(s.close(), s.giveUp())
 	})

@@ -46,6 +46,7 @@ type PlaceInfo struct {
 //
 // Places reads no records. So it shows damage only if the damage has already been found, or if a file is missing.
 func (st *Stream) Places() []PlaceInfo {
+	st = st.present()
 	s := st.store
 	return places(s.journal, s.ledger, s.locator, st.lane, s.events.harmed.of(st.lane.Ordinal))
 }

@@ -21,7 +21,10 @@ type Position struct {
 }
 
 // End returns the position after all durable records. A reader that continues there reads only new records.
-func (s *Store) End() Position { return endOf(s.journal, s.ledger) }
+func (s *Store) End() Position {
+	s = present(s)
+	return endOf(s.journal, s.ledger)
+}
 
 // End returns the position after all records of the view.
 func (v *View) End() Position { return endOf(v.loaded.journal, v.loaded.ledger) }

@@ -107,6 +107,7 @@ type Reader struct {
 	seen    *segment.Record // the record returned last, until its life and digest are copied into at
 	epochs  epochs
 	gate    *bucketGate // nil without InBucket
+	origin  *origin     // nil unless the reader is of a life that follows
 	resumes bool        // the record that at names must be compared before reading continues
 	fetches *fetchPool
 	account memory.Account // from the context that the reader was opened with
@@ -181,7 +182,14 @@ func (r *Reader) check(seq Seq, b Bounds) error {
 // Seek makes seq the next record to be read. The errors are those of Stream.Reader; after an error the reader stays
 // where it was.
 func (r *Reader) Seek(seq Seq) error {
-	if r.closed || r.j.Closed() {
+	if seq != 0 && r.outlived(ErrClosed) {
+		if err := r.moveOn(ReaderOptions{From: seq}); err != nil {
+			return err
+		}
+		r.jump(seq)
+		return nil
+	}
+	if r.closed || r.j.Closed() && !r.outlived(ErrClosed) {
 		return ErrClosed
 	}
 	if seq == 0 {
@@ -336,6 +344,18 @@ func (r *Reader) gone() error {
 // WouldBlock(Hydration), or WouldBlock(Tail) if there is no further record yet. After the end that ReaderOptions set it
 // returns io.EOF.
 func (r *Reader) TryNext() (rec Record, err error) {
+	for {
+		if rec, err = r.tryNext(); err == nil || r.origin == nil {
+			return rec, err
+		}
+		if err = r.goesOn(err); err != nil {
+			return rec, err
+		}
+	}
+}
+
+// tryNext is TryNext within one life.
+func (r *Reader) tryNext() (rec Record, err error) {
 	if err = r.fetched(); err != nil {
 		return Record{}, err
 	}
@@ -374,7 +394,7 @@ func (r *Reader) nextInto(ctx context.Context, rec *Record) error {
 		return ctxerr.Error(ctx)
 	}
 	if r.fetch != nil {
-		if err := r.takeFetch(ctx); err != nil {
+		if err := r.goesOn(r.takeFetch(ctx)); err != nil {
 			return err
 		}
 	}
@@ -383,7 +403,7 @@ func (r *Reader) nextInto(ctx context.Context, rec *Record) error {
 		if err == nil {
 			return nil
 		}
-		if err = r.await(ctx, err); err != nil {
+		if err = r.goesOn(r.await(ctx, err)); err != nil {
 			return err
 		}
 	}

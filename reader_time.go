@@ -34,6 +34,15 @@ func ceilMilli(t time.Time) int64 {
 //
 // Deprecated: use Stream.SeqAt, which waits with a context, and then Seek.
 func (r *Reader) SeekTime(t time.Time) error {
+	err := r.seekTime(t)
+	if err != nil && r.outlived(err) {
+		return r.moveOn(ReaderOptions{FromTime: time.UnixMilli(max(ceilMilli(t), 0))})
+	}
+	return err
+}
+
+// seekTime is SeekTime within one life.
+func (r *Reader) seekTime(t time.Time) error {
 	if r.closed || r.j.Closed() {
 		return ErrClosed
 	}

@@ -18,7 +18,7 @@ import (
 // and packs with a record that can still be read, or objects in the bucket. It rolls the open hot file only if that is
 // a reused file. If something could not be removed, the error says why.
 func (s *Store) Reclaim(ctx context.Context) error {
-	if err := s.use(ctx); err != nil {
+	if err := inTurn(ctx, &s); err != nil {
 		return err
 	}
 	if err := s.journal.Err(); err != nil {

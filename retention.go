@@ -126,7 +126,8 @@ type RetentionHeld struct {
 
 // PlanRetention reports which records would be trimmed now. It changes nothing and reads no records.
 func (s *Store) PlanRetention(ctx context.Context) (RetentionPlan, error) {
-	if err := s.use(ctx); err != nil {
+	s = present(s)
+	if err := s.use(ctx); err != nil || s.follower != nil {
 		return RetentionPlan{}, err
 	}
 	return retentionPlan(s.opts.Now(), s.coordinator.Retention().Plan(false), s.opts.RetentionShare), nil
@@ -144,7 +145,7 @@ type RetentionRun struct {
 // the run is Confirmed. RunRetention does not seal the open hot file. With an *UnsettledError, the trims that are
 // returned were accepted, but the wait for their durability ended early.
 func (s *Store) RunRetention(ctx context.Context, r RetentionRun) (RetentionPlan, error) {
-	if err := s.use(ctx); err != nil {
+	if err := inTurn(ctx, &s); err != nil {
 		return RetentionPlan{}, err
 	}
 	now := s.opts.Now()
@@ -247,10 +248,10 @@ func heldOf(r *retention.Plan, share float64) *RetentionHeld {
 // than Options.RetentionShare allows, they are held: see RetentionHeld. The limits are stored with the stream, and a
 // restore brings them back.
 func (st *Stream) SetRetention(ctx context.Context, r *Retention) error {
-	s := st.store
-	if err := s.use(ctx); err != nil {
+	if err := streamInTurn(ctx, &st); err != nil {
 		return err
 	}
+	s := st.store
 	d := catalog.Limited{Ordinal: st.lane.Ordinal}
 	if r != nil {
 		if err := r.check("Retention"); err != nil {
@@ -286,6 +287,7 @@ var errSetAlready = errors.New("set already")
 
 // Retention returns the limits that apply to the stream, and whether they are its own.
 func (st *Stream) Retention() (r Retention, own bool) {
+	st = st.present()
 	return retentionIn(st.store.ledger, st.lane.Ordinal, st.store.opts.Retention)
 }
 

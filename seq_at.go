@@ -21,12 +21,14 @@ import (
 // SeqAt reads records from at most one hot file or pack, and a few more records if the clock was ahead. If these are
 // only in the bucket, it waits for the bucket until ctx ends.
 func (st *Stream) SeqAt(ctx context.Context, t time.Time) (Seq, error) {
-	r, err := st.reader(ctx, ReaderOptions{})
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = r.Close() }() // which never fails
-	return r.seqAt(ctx, t, st.store.opts.Now())
+	return onStream(ctx, st, func(st *Stream) (Seq, error) {
+		r, err := st.reader(ctx, ReaderOptions{})
+		if err != nil {
+			return 0, err
+		}
+		defer func() { _ = r.Close() }() // which never fails
+		return r.seqAt(ctx, t, st.store.opts.Now())
+	})
 }
 
 // SeqAt is Stream.SeqAt for a stream of the view.

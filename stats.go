@@ -9,6 +9,9 @@ import (
 
 // Stats returns the counters since Open and the present sizes.
 func (s *Store) Stats() Stats {
+	if s = present(s); s.follower != nil {
+		return s.follower.stats(s)
+	}
 	j := s.journal.Stats()
 	st := Stats{
 		Files: j.Files, FileBytes: j.FileBytes, Appends: j.Appends, Records: j.Records, Bytes: j.Bytes,
@@ -61,7 +64,11 @@ func (s *Store) Stats() Stats {
 // DiskSpace returns how many bytes are available to the store on the file system of its directory, and the total size
 // of that file system. As for df, space that is reserved for root counts in neither.
 func (s *Store) DiskSpace() (free, total int64, err error) {
-	u, err := s.room.Usage()
+	usage := s.fs.Usage
+	if life := present(s); life.room != nil {
+		usage = life.room.Usage
+	}
+	u, err := usage()
 	return u.Free, u.Total - u.Reserved, err
 }
 

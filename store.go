@@ -49,6 +49,8 @@ type Store struct {
 	streamed    *streamFeed
 	fetches     *fetchPool
 	appendTime  metric.Histogram
+	follower    *follower // set in the store from OpenOrFollow, and in its lives that follow
+	view        *View     // of a life that follows
 
 	closeOnce sync.Once
 	closeErr  error
@@ -97,7 +99,7 @@ func (s *Store) newStream(name string, o *StreamOptions) (*Stream, func(*catalog
 // ErrInvalid: the name is not 1 to 255 bytes of UTF-8 without NUL, or the metadata is too long. ErrFull: HotBudget has
 // no room for the stream's entry in the catalog.
 func (s *Store) CreateStream(ctx context.Context, name string, o *StreamOptions) (*Stream, error) {
-	if err := s.use(ctx); err != nil {
+	if err := inTurn(ctx, &s); err != nil {
 		return nil, err
 	}
 	st, build, err := s.newStream(name, o)
@@ -107,7 +109,7 @@ func (s *Store) CreateStream(ctx context.Context, name string, o *StreamOptions)
 	t, err := s.decide(ctx, build, ledger.Hooks{Accepted: func(d catalog.Decision, t journal.Ticket) {
 		st.ticket = t
 		st.lane = s.journal.AddLane(d.(catalog.Created).Ordinal)
-		s.keep(st)
+		st.keep()
 		s.streamed.add(t, Event{Kind: EventCreated, Time: st.created, Stream: name, StreamID: st.lane.Ordinal})
 	}})
 	if err != nil {
@@ -122,6 +124,9 @@ func (s *Store) CreateStream(ctx context.Context, name string, o *StreamOptions)
 // OpenStream returns the handle of a stream, and creates the stream first if it does not exist. The
 // options apply only to a new stream; an existing one stays as it is.
 func (s *Store) OpenStream(ctx context.Context, name string, o *StreamOptions) (*Stream, error) {
+	if s.follower != nil {
+		return s.follower.openStream(ctx, name, o)
+	}
 	for {
 		st, err := s.Stream(ctx, name)
 		if !errors.Is(err, ErrNotFound) {
@@ -137,6 +142,9 @@ func (s *Store) OpenStream(ctx context.Context, name string, o *StreamOptions) (
 // Stream returns the handle of a stream, always the same one. ErrNotFound: there is no stream of
 // that name.
 func (s *Store) Stream(ctx context.Context, name string) (*Stream, error) {
+	if f := s.follower; f != nil && s == f.front {
+		return onLife(ctx, f, func(life *Store) (*Stream, error) { return life.Stream(ctx, name) })
+	}
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
@@ -195,7 +203,8 @@ func (s *Store) handleOf(ordinal uint32) *Stream {
 }
 
 // keep makes st the handle of its stream.
-func (s *Store) keep(st *Stream) {
+func (st *Stream) keep() {
+	s := st.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.streams[st.lane.Ordinal] = st
@@ -205,6 +214,9 @@ func (s *Store) keep(st *Stream) {
 // the same name is a different one. Disk space is freed when the hot files and packs with its records are removed or
 // rewritten.
 func (s *Store) DeleteStream(ctx context.Context, name string) error {
+	if err := inTurn(ctx, &s); err != nil {
+		return err
+	}
 	return s.delete(ctx, name, func(c *catalog.Catalog) (catalog.StreamState, bool) { return c.ByName(name) })
 }
 
@@ -253,7 +265,7 @@ func (s *Store) delete(ctx context.Context, name string, find func(*catalog.Cata
 // Seal completes the open hot file and returns when it and all files before it are sealed:
 // immutable, with a run index and the digests of their streams.
 func (s *Store) Seal(ctx context.Context) error {
-	if err := s.use(ctx); err != nil {
+	if err := inTurn(ctx, &s); err != nil {
 		return err
 	}
 	acted := s.coordinator.Acted()
@@ -304,7 +316,7 @@ func (s *Store) Seal(ctx context.Context) error {
 // Options returns the options that the store works with: every limit that was zero has its value. Another store can be
 // opened with them.
 func (s *Store) Options() Options {
-	o := s.opts
+	o := present(s).opts
 	o.systemClock, o.fitted = false, false // the caller may set another clock in the copy
 	return o
 }
@@ -319,6 +331,10 @@ func (s *Store) OnEvent(told func(Event)) (stop func()) { return s.events.tell(t
 // ErrFenced. If only large appends are refused, FullError.Fits says which size still fits. Writable is for health
 // checks; an append needs no such check.
 func (s *Store) Writable() error {
+	if err := notInTurn(s); err != nil {
+		return err
+	}
+	s = present(s)
 	if err := s.use(context.Background()); err != nil {
 		return err
 	}
@@ -328,7 +344,8 @@ func (s *Store) Writable() error {
 // Full returns a *FullError if there is no room for another hot file, and no background work of the store may make
 // room. Appends then fail already, or as soon as the prepared files are used up. See Writable.
 func (s *Store) Full() error {
-	if err := s.use(context.Background()); err != nil {
+	s = present(s)
+	if err := s.use(context.Background()); err != nil || s.follower != nil {
 		return err
 	}
 	err := s.journal.Room.Full()
@@ -348,7 +365,7 @@ func (s *Store) fits(err error) error {
 }
 
 // Recovery says what Open found.
-func (s *Store) Recovery() Recovery { return s.recovery }
+func (s *Store) Recovery() Recovery { return present(s).recovery }
 
 // use refuses calls on a closed store or with a context that has ended.
 func (s *Store) use(ctx context.Context) error {

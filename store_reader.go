@@ -141,6 +141,7 @@ type StoreReader struct {
 	fetches *fetchPool
 	account memory.Account // counts the memory of the readers of its streams
 	uploads *uploads       // nil without InBucket
+	life    *Store         // nil in a view
 	lends   bool
 	options StoreReaderOptions
 
@@ -167,10 +168,13 @@ type StoreReader struct {
 // Reader returns a reader of the records of all streams, or of those that the options select. To find where each stream
 // begins, it may read a few records of that stream.
 func (s *Store) Reader(ctx context.Context, o StoreReaderOptions) (*StoreReader, error) {
+	if f := s.follower; f != nil && s == f.front {
+		return onLife(ctx, f, func(life *Store) (*StoreReader, error) { return life.Reader(ctx, o) })
+	}
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
-	if o.InBucket {
+	if o.InBucket && s.follower == nil {
 		if err := s.uploads.look(ctx, "InBucket"); err != nil {
 			return nil, err
 		}
@@ -179,7 +183,12 @@ func (s *Store) Reader(ctx context.Context, o StoreReaderOptions) (*StoreReader,
 	if o.InBucket {
 		r.uploads = s.uploads
 	}
-	return r, r.begin(ctx, o)
+	r.life = s
+	err := r.begin(ctx, o)
+	if s.view != nil && o.After.Store == r.id && o.After.Place > r.placed {
+		err = s.view.notYet(o.After.Record, err)
+	}
+	return r, err
 }
 
 // StoreReader is Store.Reader for the records of the view; after the last one it returns io.EOF.
@@ -236,7 +245,19 @@ func (r *StoreReader) All(ctx context.Context) iter.Seq2[StreamRecord, error] {
 }
 
 // next returns the next record. It calls read to get the next record of one stream.
-func (r *StoreReader) next(read func(*Reader) (Record, error)) (StreamRecord, error) {
+func (r *StoreReader) next(read func(*Reader) (Record, error)) (rec StreamRecord, err error) {
+	for {
+		if rec, err = r.step(read); err == nil || r.closed || !outlived(r.life, r.j, err) {
+			return rec, err
+		}
+		if err = r.moveOn(); err != nil {
+			return rec, err
+		}
+	}
+}
+
+// step is next within one life.
+func (r *StoreReader) step(read func(*Reader) (Record, error)) (StreamRecord, error) {
 	if r.closed || r.j.Closed() {
 		return StreamRecord{}, ErrClosed
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/journal"
-	"github.com/aof2/aof/internal/memory"
 )
 
 // order says where a record stands among those of all streams. Records of format 1 have no place: they come first,
@@ -141,9 +140,7 @@ func (r *StoreReader) open(s *strand) (later bool, err error) {
 
 func (r *StoreReader) reader(ctx context.Context, s *strand, o ReaderOptions) (*Reader, error) {
 	o.LocalOnly = r.options.LocalOnly
-	if r.account != nil {
-		ctx = memory.WithAccount(ctx, r.account)
-	}
+	ctx = withAccount(ctx, r.account)
 	reader, err := newReader(ctx, r.j, r.ledger, s.lane, s.name, s.created, o, r.fetches, nil)
 	if err != nil {
 		return nil, err

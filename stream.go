@@ -90,11 +90,15 @@ func (st *Stream) Name() string { return st.name }
 // Delete is [Store.DeleteStream] for exactly this stream. If the stream has been deleted already, Delete returns
 // ErrNotFound, even if a later stream has the same name.
 func (st *Stream) Delete(ctx context.Context) error {
+	if err := streamInTurn(ctx, &st); err != nil {
+		return err
+	}
 	return st.store.deleteExactly(ctx, st.lane.Ordinal, st.name)
 }
 
 // Info describes the stream.
 func (st *Stream) Info() StreamInfo {
+	st = st.present()
 	state := catalog.StreamState{
 		Ordinal: st.lane.Ordinal, Name: st.name, CreatedMs: st.created.UnixMilli(), Options: st.metadata,
 	}
@@ -106,7 +110,10 @@ func (st *Stream) Info() StreamInfo {
 }
 
 // Bounds returns a consistent snapshot of where the stream begins and ends.
-func (st *Stream) Bounds() Bounds { return bounds(st.store.journal, st.lane) }
+func (st *Stream) Bounds() Bounds {
+	st = st.present()
+	return bounds(st.store.journal, st.lane)
+}
 
 func bounds(j *journal.Journal, l *journal.Lane) Bounds {
 	first, durable, next := j.Bounds(l)
@@ -135,7 +142,13 @@ func (st *Stream) TryAppend(recs ...[]byte) (Seq, error) {
 // *UnsettledError: the records were accepted, but the wait for their durability ended early. Do not append them again.
 // The other errors are the context's, and those of TryAppend except ErrWouldBlock.
 func (st *Stream) Append(ctx context.Context, recs ...[]byte) (Seq, error) {
-	return st.append(ctx, journal.Batch{Records: recs}, AckDurable)
+	b := journal.Batch{Records: recs}
+	if st.store.follower != nil {
+		if err := appendInTurn(ctx, &st, b, AckDurable); err != nil {
+			return 0, err
+		}
+	}
+	return st.append(ctx, b, AckDurable)
 }
 
 // TryAppendBatch is TryAppend for a Batch, whose Ack it ignores. If ExpectNext is not the stream's
@@ -153,6 +166,11 @@ func (st *Stream) TryAppendBatch(b *Batch) (Seq, error) {
 func (st *Stream) AppendBatch(ctx context.Context, b *Batch) (Seq, error) {
 	if b == nil {
 		b = &Batch{}
+	}
+	if st.store.follower != nil {
+		if err := appendInTurn(ctx, &st, b.journal(), b.Ack); err != nil {
+			return 0, err
+		}
 	}
 	if err := st.store.uploads.checkAck(b.Ack); err != nil {
 		return 0, err
@@ -212,6 +230,13 @@ func (b *Batch) journal() journal.Batch {
 func (st *Stream) try(b journal.Batch, mayLead bool, w *journal.Waiter) (journal.Ticket, error) {
 	if err := st.store.opts.checkBatch(&b); err != nil {
 		return journal.Ticket{}, err
+	}
+	if st.store.follower != nil {
+		now, err := st.leading()
+		if err != nil {
+			return journal.Ticket{}, err
+		}
+		st = now
 	}
 	t, err := st.store.journal.TryAppend(st.lane, b, mayLead, w)
 	if err == journal.ErrFirst {
@@ -286,6 +311,7 @@ func unsettled(t journal.Ticket, records int, err error) error {
 // was accepted; after a failure or Close, the next Open shows whether it survived. ErrInvalid: no such record has been
 // accepted.
 func (st *Stream) WaitDurable(ctx context.Context, seq Seq) error {
+	st = st.present()
 	b := st.Bounds()
 	switch {
 	case seq == 0 || seq >= b.Next:
@@ -308,10 +334,10 @@ func (st *Stream) WaitDurable(ctx context.Context, seq Seq) error {
 // A reader whose next record is below seq gets a *TrimmedError, at the latest after the records that it had already
 // fetched. Disk space is freed in whole hot files and packs, not record by record.
 func (st *Stream) TrimBefore(ctx context.Context, seq Seq) error {
-	s := st.store
-	if err := s.use(ctx); err != nil {
+	if err := streamInTurn(ctx, &st); err != nil {
 		return err
 	}
+	s := st.store
 	if seq == 0 {
 		return invalidf("cannot trim before record 0: the first record is 1")
 	}
@@ -360,23 +386,49 @@ func (st *Stream) Reader(o ReaderOptions) (*Reader, error) {
 }
 
 func (st *Stream) reader(ctx context.Context, o ReaderOptions) (*Reader, error) {
-	if err := st.store.use(ctx); err != nil {
-		return nil, err
-	}
-	if st.account != nil {
-		ctx = memory.WithAccount(ctx, st.account)
-	}
-	var gate *bucketGate
-	if o.InBucket {
-		if err := st.store.uploads.look(ctx, "InBucket"); err != nil {
+	return onStream(ctx, st, func(st *Stream) (*Reader, error) {
+		if err := st.store.use(ctx); err != nil {
 			return nil, err
 		}
-		gate = st.store.uploads.gate(st.lane)
+		if o.InBucket && st.store.follower == nil {
+			if err := st.store.uploads.look(ctx, "InBucket"); err != nil {
+				return nil, err
+			}
+		}
+		r, err := st.open(withAccount(ctx, st.account), o)
+		if v, c := st.store.view, o.FromCursor; err != nil && v != nil && c.Stream == st.Begin().Stream {
+			if uint64(c.Seq) > st.lane.Durable() {
+				err = v.notYet(c, err)
+			}
+		}
+		return r, err
+	})
+}
+
+// open makes a reader in the life of st.
+func (st *Stream) open(ctx context.Context, o ReaderOptions) (*Reader, error) {
+	s := st.store
+	var gate *bucketGate
+	var from *origin
+	if o.InBucket {
+		gate = s.uploads.gate(st.lane)
 	}
-	r, err := newReader(ctx, st.store.journal, st.store.ledger, st.lane, st.name, st.created.UnixMilli(), o, st.store.fetches, gate)
+	if s.follower != nil {
+		from = &origin{stream: st, undurable: o.Undurable, inBucket: o.InBucket}
+		o.Undurable = o.Undurable && o.InBucket // a follower has only durable records; both options are refused
+	}
+	r, err := newReader(ctx, s.journal, s.ledger, st.lane, st.name, st.created.UnixMilli(), o, s.fetches, gate)
 	if err != nil {
 		return nil, err
 	}
-	r.lends = lendsOf(st.store.opts.FS)
+	r.lends, r.origin = lendsOf(s.opts.FS), from
 	return r, nil
+}
+
+// withAccount is memory.WithAccount for an account that may be nil.
+func withAccount(ctx context.Context, in memory.Account) context.Context {
+	if in == nil {
+		return ctx
+	}
+	return memory.WithAccount(ctx, in)
 }

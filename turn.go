@@ -48,6 +48,9 @@ type Follower struct {
 
 // Turn says whether it is this machine's turn. It makes no request and does not wait.
 func (s *Store) Turn() Turn {
+	if s = present(s); s.follower != nil {
+		return s.follower.turn()
+	}
 	if s.leading == nil {
 		return Turn{Leads: true, Changed: s.fetches.ended}
 	}

@@ -26,6 +26,9 @@ import (
 // in the error. That error is ErrCorrupt, and the bucket has everything else. ErrInvalid: the store has no bucket, or
 // HotOnly is set.
 func (s *Store) Upload(ctx context.Context) error {
+	if err := inTurn(ctx, &s); err != nil {
+		return err
+	}
 	if s.uploads == nil {
 		return invalidf("nothing can be uploaded: the store was opened without Options.Cold, or with HotOnly")
 	}
@@ -169,6 +172,9 @@ func (s *Store) uploadErr() error {
 // only ten seconds, and failed work is retried too. So a monitor may call CheckBucket each time before it reads Stats.
 // If ctx has ended, CheckBucket does not wait, and the result appears in Stats later. Without a bucket it returns nil.
 func (s *Store) CheckBucket(ctx context.Context) error {
+	if s = present(s); s.follower != nil {
+		return s.follower.check(ctx)
+	}
 	var err error
 	if m := s.coordinator.Mover(); m != nil {
 		err = m.Visit(ctx)
@@ -234,12 +240,12 @@ func (u *uploads) uploading(goal *mover.Goal, act uint64, moved bool) (again <-c
 // Call it also to confirm that a store which was copied or moved has no other copy in use: see EventMoved.
 // With a Lease it does no more than that: it never takes the bucket from another machine.
 func (s *Store) AdoptBucket(ctx context.Context) error {
+	if err := inTurn(ctx, &s); err != nil {
+		return err
+	}
 	m := s.coordinator.Mover()
 	if m == nil {
 		return invalidf("there is no bucket to adopt: the store was opened without Options.Cold, or with HotOnly")
-	}
-	if err := s.use(ctx); err != nil {
-		return err
 	}
 	if s.leading != nil { // the bucket is this store's already, or must not be taken from the leader
 		if s.Turn().Leads {

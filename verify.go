@@ -24,9 +24,13 @@ import (
 // verify. An error means that the verification itself could not go on. Verify uses all processors, and
 // gives way to appends. Complete files are dropped from the page cache first, so that the disk is read.
 func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
+	if f := s.follower; f != nil && s == f.front {
+		return onLife(ctx, f, func(life *Store) (*Report, error) { return life.Verify(ctx, o) })
+	}
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
+	o.Cold = o.Cold || s.follower != nil
 	began := s.events.harmed.began()
 	found := s.recovery
 	found.Damage = slices.DeleteFunc(slices.Clone(found.Damage), func(d Damage) bool {
@@ -50,6 +54,7 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 		m.Retry() // a missing object is uploaded again
 		s.journal.FilesMayBeFree()
 	}
+	rep.Damage = append(rep.Damage, s.view.tailDamage()...)
 	return rep, nil
 }
 
@@ -59,6 +64,9 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 // and missing objects whose packs are on the disk, are uploaded again; Upload waits for that. For the head, see
 // AdoptBucket.
 func (s *Store) MissingObjects(ctx context.Context) ([]MissingObject, error) {
+	if f := s.follower; f != nil && s == f.front {
+		return onLife(ctx, f, func(life *Store) ([]MissingObject, error) { return life.MissingObjects(ctx) })
+	}
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
@@ -114,10 +122,13 @@ func (w *verifying) beginning(ctx context.Context) ([]Damage, error) {
 }
 
 // Files lists the hot files, oldest first.
-func (s *Store) Files() []FileInfo { return describeFiles(s.journal, s.ledger) }
+func (s *Store) Files() []FileInfo {
+	s = present(s)
+	return describeFiles(s.journal, s.ledger)
+}
 
 // Packs lists the packs, oldest first.
-func (s *Store) Packs() []PackInfo { return describePacks(s.ledger) }
+func (s *Store) Packs() []PackInfo { return describePacks(present(s).ledger) }
 
 // verify checks every file and every snapshot. It adds the damage that was found at open and that no file shows, such
 // as missing files.

@@ -247,6 +247,7 @@ func (v *View) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 	for _, d := range rep.Damage {
 		v.events.damage(KnownDamage{Damage: d}, v.events.emit)
 	}
+	rep.Damage = append(rep.Damage, v.tailDamage()...)
 	return rep, nil
 }
 
@@ -292,7 +293,7 @@ func (v *View) Close() error {
 	}
 	v.closed = true
 	if v.bucket != nil {
-		v.bucket.end()
+		return v.closeBucket()
 	}
 	v.fetches.stop()
 	return errors.Join(v.loaded.journal.CloseView(), v.loaded.closeTiers(), v.closeFS())

@@ -18,7 +18,9 @@ import (
 )
 
 // InspectBucket returns a view of the records that a store has uploaded to a bucket. It works on any machine while that
-// store goes on: it needs no disk, and puts and deletes nothing. It takes two requests, whatever the number of streams.
+// store goes on: it needs no disk, and puts and deletes nothing. It takes up to four requests, whatever the number of
+// streams, and one for each object of the tail, which it holds in memory.
+//
 // Cursors and positions of the view are valid at the store, and the reverse. One that is ahead of the bucket gives
 // ErrStale until the records up to it are uploaded.
 //
@@ -45,18 +47,34 @@ func InspectBucket(ctx context.Context, bucket object.Store, opts *Options) (*Vi
 	if err != nil {
 		return nil, err
 	}
-	source := shipped.NewSource(bucket, randomOf(nil))
+	v, err := viewBucket(ctx, shipped.NewSource(bucket, randomOf(nil)), o, nil)
+	if err != nil {
+		return nil, fmt.Errorf("read the bucket: %w", err)
+	}
+	return v, nil
+}
+
+// viewBucket makes the view of a bucket, with its tail. told gets the events of the view; it may be nil.
+func viewBucket(ctx context.Context, source *shipped.Source, o Options, told func(Event)) (*View, error) {
 	var first shipped.State
 	head, err := source.Look(ctx)
 	if err == nil {
 		first, err = source.State(ctx, head)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the bucket: %w", restoreError("", err))
+		return nil, restoreError("", err)
 	}
-	v := &View{fs: o.FS, fetches: newFetchPool(maxFetches, maxRemoteFetches), opts: o}
-	if err := v.mirror(source, first); err != nil {
+	v, err := mirror(source, first, o, told)
+	if err != nil {
 		return nil, err
+	}
+	if c := first.Head.Chain; c.First != c.End {
+		if _, err := v.refresh(ctx, true); err != nil {
+			return nil, errors.Join(err, v.Close())
+		}
+	}
+	if stuck := v.bucket.Stuck(); stuck != nil {
+		v.loaded.report.Notes = append(v.loaded.report.Notes, stuck.Error())
 	}
 	return v, nil
 }
@@ -68,14 +86,16 @@ type viewedBucket struct {
 	end context.CancelFunc
 }
 
-// mirror is load for a bucket.
-func (v *View) mirror(source *shipped.Source, first shipped.State) error {
+// mirror is load for a bucket. The view has no tail yet.
+func mirror(source *shipped.Source, first shipped.State, o Options, told func(Event)) (*View, error) {
+	o.FS = fsys.None{}
+	v := &View{fs: o.FS, fetches: newFetchPool(maxFetches, maxRemoteFetches), opts: o}
 	// The tiers get no store id. So a bucket that another store has taken is ErrDiverged, and not ErrUnavailable.
 	l := &loaded{ledger: ledger.New(catalog.New())}
-	v.loaded, v.events = l, newEventFeed(&Options{Now: v.opts.Now})
+	v.loaded, v.events = l, newEventFeed(&Options{Now: v.opts.Now, OnEvent: told})
 	v.events.ledger = l.ledger
 	if _, err := l.openTiers(v.fs, catalog.New(), &v.opts, loadToView, v.events); err != nil {
-		return err
+		return nil, err
 	}
 	l.store = first.Head.Store
 	l.journal = journal.WithoutFiles(journal.Config{FS: v.fs, Now: v.opts.Now, Event: passOn(v.events)}, l.store)
@@ -96,23 +116,28 @@ func (v *View) mirror(source *shipped.Source, first shipped.State) error {
 			"older records are not uploaded yet, so the newest packs in the bucket (%d) are left out; a restore has them",
 			first.Hidden))
 	}
-	return nil
+	return v, nil
 }
 
 // Refresh moves the view of a bucket on to the bucket's present state, and reports whether that has changed. If it has
-// not, Refresh takes one request. To follow a bucket, call Refresh now and then, and read on from the last cursor or
-// position.
+// not, Refresh takes one or two requests. To follow a bucket, call Refresh now and then, and read on from the last
+// cursor or position.
 //
 // The errors to act on are ErrDiverged, ErrVersion, and ErrUnavailable, which includes a head that cannot be read any
-// more. After an error the view is as it was. ErrInvalid: the view is of a directory; call Inspect again instead.
+// more. After an error the view can still be read. ErrInvalid: the view is of a directory; call Inspect again instead.
 func (v *View) Refresh(ctx context.Context) (changed bool, err error) {
 	if v.bucket == nil {
 		return false, invalidf("only the view of a bucket can be refreshed; call Inspect again")
 	}
+	return v.refresh(ctx, false)
+}
+
+// refresh is Refresh. list says that many objects of the tail may be new.
+func (v *View) refresh(ctx context.Context, list bool) (changed bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(v.bucket.ctx, cancel)()
-	changed, err = v.bucket.Refresh(ctx)
+	changed, err = v.bucket.Refresh(ctx, list)
 	switch public := restoreError("", err); {
 	case v.bucket.ctx.Err() != nil:
 		return false, ErrClosed
@@ -144,6 +169,28 @@ func (v *View) notYet(c Cursor, err error) error {
 		return err
 	}
 	return fmt.Errorf("%w: the bucket does not have the records up to the cursor yet", ErrStale)
+}
+
+// closeBucket is Close for the view of a bucket. The journal is closed first: so the readers of a follower can tell
+// that an error comes from the end of their life.
+func (v *View) closeBucket() error {
+	err := v.loaded.journal.CloseView()
+	v.bucket.end()
+	err = errors.Join(err, v.loaded.closeTiers())
+	v.fetches.stop()
+	v.bucket.Close()
+	return err
+}
+
+// tailDamage returns the object of the tail that does not verify, if the view has met one.
+func (v *View) tailDamage() []Damage {
+	if v == nil || v.bucket == nil {
+		return nil
+	}
+	if stuck := v.bucket.Stuck(); stuck != nil && errors.Is(stuck, cold.ErrDamaged) {
+		return []Damage{{File: stuck.Key, Problem: stuck.Err.Error()}}
+	}
+	return nil
 }
 
 // needsDir refuses something that cannot be made from a bucket.

@@ -35,10 +35,11 @@ func Shown(c *Catalog) (shown *Catalog, hidden int, err error) {
 func (l *Log) LastPacked() uint64 { return l.packs.LastPlace() }
 
 // DiffersFrom says why c cannot follow from was by appends, trims, deletions and merges, or returns "". Both catalogs
-// are from Shown, and of the same store.
-func (c *Catalog) DiffersFrom(was *Catalog) (why string) {
-	then, _ := was.LifeAt(was.LastPacked())
-	if now, _ := c.LifeAt(was.LastPacked()); now != then && !(now.Number == 0 && c.MayForget()) {
+// are from Shown, and of the same store. place is that of the newest record under was. The caller compares the ends of
+// the streams.
+func (c *Catalog) DiffersFrom(was *Catalog, place uint64) (why string) {
+	then, _ := was.LifeAt(place)
+	if now, _ := c.LifeAt(place); now != then && !(now.Number == 0 && c.MayForget()) {
 		return "other records have taken the places of the newest ones"
 	}
 	for s := range was.Unsorted() {
@@ -46,8 +47,6 @@ func (c *Catalog) DiffersFrom(was *Catalog) (why string) {
 		case c.Gone(s.Ordinal):
 		case now.Name != s.Name || now.CreatedMs != s.CreatedMs:
 			return fmt.Sprintf("stream %q is not in it", s.Name)
-		case now.SealedNext < s.SealedNext:
-			return fmt.Sprintf("stream %q ends at record %d instead of %d", s.Name, now.SealedNext-1, s.SealedNext-1)
 		}
 	}
 	for p := range was.Stored() { // readers cache offsets by the id of their pack

@@ -57,7 +57,7 @@ func TestCatalogsOfCopiesDiffer(t *testing.T) {
 	for want, c := range map[string]*Catalog{
 		"": shown("a", 1), `stream "a" is not in it`: shown("b", 1), "pack 1 has other contents": shown("a", 2),
 	} {
-		if got := c.DiffersFrom(shown("a", 1)); got != want {
+		if got := c.DiffersFrom(shown("a", 1), 4); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -124,6 +124,9 @@ func (j *Journal) Bounds(l *Lane) (first, durable, next uint64) {
 // Epoch is the epoch of this life's frames.
 func (j *Journal) Epoch() uint64 { return j.epoch }
 
+// Store is the id of the store.
+func (j *Journal) Store() [16]byte { return j.store }
+
 // Identity distinguishes the lane's stream, made at createdMs under name, from every other stream of any store. The
 // ordinal alone does not: a restored store gives out again the ordinals that its bucket did not know.
 func (j *Journal) Identity(l *Lane, name string, createdMs int64) uint64 {

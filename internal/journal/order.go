@@ -119,10 +119,15 @@ func (o *Order) publish(r *round, landed []laneExtent) {
 			continue
 		}
 		e.lane.placed.Store(r.placed)
-		if o.news > 0 {
-			o.told[o.count%mostTold] = e.lane
-			o.count++
-		}
+		o.tell(e.lane)
 	}
 	o.placed = r.placed
+}
+
+// tell adds a lane with new records to the news. The caller holds o.publishing.
+func (o *Order) tell(l *Lane) {
+	if o.news > 0 {
+		o.told[o.count%mostTold] = l
+		o.count++
+	}
 }

@@ -65,6 +65,8 @@ func (l *Ledger) lifeAtLocked(place uint64) (life catalog.Life, end uint64) {
 	life, end = l.mu.catalog.LifeAt(place)
 	if came, _ := l.mu.journal.FirstPlaces(); l.mu.appends {
 		return life, end
+	} else if came == math.MaxUint64 { // in the view of a bucket, another life may begin behind the newest record
+		return life, min(end, max(place, l.mu.journal.Order.Placed())+1)
 	} else if place >= came {
 		return catalog.Life{First: came}, math.MaxUint64
 	} else {

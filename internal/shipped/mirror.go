@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ctxerr"
@@ -16,7 +17,7 @@ import (
 // ErrDiverged says that the newest head does not continue the history that a mirror shows.
 var ErrDiverged = errors.New("the bucket has another history than before")
 
-// State is the part of a store that can be read from its bucket under one head.
+// State is the part of a store that can be read from its bucket under one head, without the tail.
 type State struct {
 	Head    cold.Head
 	Catalog *catalog.Catalog
@@ -45,72 +46,147 @@ func (s *Source) State(ctx context.Context, h cold.Head) (st State, err error) {
 	return st, err
 }
 
-// Mirror makes a ledger, a journal without files and a cold tier show the state of a bucket, and moves them on together
-// when the bucket has another head. To readers that looks like a store which appends, trims and merges.
+// Mirror makes a ledger, a journal without files and a cold tier show a bucket: its packs, and behind them its tail,
+// which the mirror holds in memory. It moves them on together. To readers that looks like a store which appends, trims
+// and merges.
 type Mirror struct {
+	// Changed is called after readers got another catalog, with the streams that may have been created or deleted. It
+	// may be nil. It must be short.
+	Changed func(was, now *catalog.Catalog, ordinals []uint32)
+
 	source  *Source
 	ledger  *ledger.Ledger
 	journal *journal.Journal
 	tier    *cold.Tier
+	stuck   atomic.Pointer[PieceError]
 
-	turn chan struct{} // holds a token while source and head are used
-	head cold.Head
+	turn  chan struct{} // holds a token while source and the fields below are used
+	state State         // its catalog is never changed
+	chain chain
+	shown *picture
 }
 
-// NewMirror shows a first state. The journal is from journal.WithoutFiles.
+// NewMirror shows a first state, without its tail. The journal is from journal.WithoutFiles.
 func NewMirror(s *Source, first State, l *ledger.Ledger, j *journal.Journal, t *cold.Tier) *Mirror {
-	m := &Mirror{source: s, ledger: l, journal: j, tier: t, turn: make(chan struct{}, 1)}
-	m.show(first)
+	m := &Mirror{source: s, ledger: l, journal: j, tier: t, turn: make(chan struct{}, 1), state: first}
+	m.chain.Chain = first.Head.Chain
+	m.show(draw(first, &m.chain))
 	return m
 }
 
-// Refresh reads the head, and reports whether the mirror has moved on to it. After an error the mirror is as it was.
-func (m *Mirror) Refresh(ctx context.Context) (moved bool, err error) {
+// Stuck returns a *PieceError if the mirror ends before the tail does, or nil.
+func (m *Mirror) Stuck() *PieceError { return m.stuck.Load() }
+
+// mostRounds is how often one Refresh reads the tail if the head names other pieces each time.
+const mostRounds = 3
+
+// Refresh reads the new pieces of the tail and then the head, and reports whether the mirror has moved on. After an
+// error the mirror shows a state that the bucket has had. list says that many pieces may be new.
+func (m *Mirror) Refresh(ctx context.Context, list bool) (moved bool, err error) {
 	select {
 	case m.turn <- struct{}{}:
 		defer func() { <-m.turn }()
 	case <-ctx.Done():
 		return false, ctxerr.Error(ctx)
 	}
+	for range mostRounds {
+		read, err := m.source.readChain(ctx, m.chain, list)
+		if err != nil {
+			return moved, err
+		}
+		changed, err := m.confirm(ctx, read)
+		if moved = moved || changed; err != nil {
+			return moved, err
+		}
+		m.stuck.Store(m.chain.stuck)
+		if m.chain.Claim == read.Claim && m.chain.next() <= read.next() && m.chain.stuck == read.stuck &&
+			(m.chain.End == read.End || m.chain.next() == m.chain.End) {
+			break
+		}
+	}
+	return moved, nil
+}
+
+// confirm looks at the head, and shows it with those pieces of read that count.
+func (m *Mirror) confirm(ctx context.Context, read chain) (moved bool, err error) {
 	h, err := m.source.Look(ctx)
-	if err != nil || h.Store == m.head.Store && h.Claim == m.head.Claim && h.LastSeq() <= m.head.LastSeq() {
-		return false, err
+	was, state := &m.state.Head, m.state
+	if err != nil || h.Store == was.Store && h.Claim == was.Claim && h.Serial < was.Serial {
+		return false, err // an old answer confirms nothing
 	}
-	next, err := m.source.State(ctx, h)
-	if err != nil {
-		return false, err
+	same := h.Store == was.Store && h.Claim == was.Claim && h.LastSeq() == was.LastSeq()
+	if state.Head = h; !same {
+		if state, err = m.source.State(ctx, h); err != nil {
+			return false, err
+		}
 	}
+	next := read.under(&state.Head, m.chain.next())
+	if !same {
+		next.stuck = nil // the new packs may have made room, or filled a gap
+	}
+	if same && next.Claim == m.chain.Claim && next.First == m.chain.First && next.next() >= m.chain.next() {
+		added := next.pieces[len(m.chain.pieces):]
+		if len(added) == 0 && h.Reach <= m.shown.placed {
+			m.state, m.chain = state, next
+			return false, nil
+		}
+		if p, ok := m.shown.with(added, h.Reach); ok {
+			m.state, m.chain = state, next
+			m.show(p)
+			return len(added) > 0, nil
+		}
+	}
+	p := draw(state, &next)
 	why := "it belongs to another store now"
-	if next.Head.Store == m.head.Store {
-		was, _ := m.ledger.Freeze()
-		why = next.Catalog.DiffersFrom(was)
+	if state.Head.Store == was.Store {
+		why = p.differsFrom(m.shown, m.journal)
 	}
 	if why != "" {
 		return false, fmt.Errorf("%w: %s", ErrDiverged, why)
 	}
-	m.show(next)
+	m.state, m.chain = state, next
+	m.show(p)
 	return true, nil
 }
 
-// show makes a state the one that readers see.
-func (m *Mirror) show(s State) {
-	c := s.Catalog
+// show makes a picture the one that readers see.
+func (m *Mirror) show(p *picture) {
+	was, c := m.shown, p.sequel.Catalog
 	var objects []cold.Known
-	for p, raw := range c.Stored() {
-		k := packs.Known{ID: p.Pack, Size: p.Size, Checksum: p.Checksum, Raw: raw}
-		objects = append(objects, cold.Known{Known: k, Claim: c.Location(p.Pack).Claim})
-	}
-	streams := make(map[uint32]journal.Shown, c.Len())
-	for st := range c.Unsorted() {
-		shown := journal.Shown{First: st.First, Next: st.SealedNext}
-		if n := len(st.Segments); n > 0 {
-			shown.Place = c.PlacesIn(st.Segments[n-1].Pack).Last
+	if p.anew {
+		for pack, raw := range c.Stored() {
+			k := packs.Known{ID: pack.Pack, Size: pack.Size, Checksum: pack.Checksum, Raw: raw}
+			objects = append(objects, cold.Known{Known: k, Claim: c.Location(pack.Pack).Claim})
 		}
-		streams[st.Ordinal] = shown
 	}
-	m.head = s.Head
-	m.ledger.Replace(c, func() {
-		m.tier.Replace(objects)
-		m.journal.Show(streams, max(s.Head.Reach, c.LastPacked()))
+	if p.anew && was != nil {
+		for s := range was.sequel.Catalog.Unsorted() {
+			p.stream(s.Ordinal)
+		}
+	}
+	streams, ordinals := p.changes()
+	m.shown = p
+	m.ledger.Replace(c.Clone(), func() {
+		if p.anew {
+			m.tier.Replace(objects)
+		}
+		m.journal.Show(streams, p.anew, p.placed)
 	})
+	if was == nil {
+		return
+	}
+	if p.anew {
+		was.drop()
+	}
+	if m.Changed != nil {
+		m.Changed(was.sequel.Catalog, c, ordinals)
+	}
+}
+
+// Close frees the tail. It is called after the journal was closed, and waits for a Refresh that is under way.
+func (m *Mirror) Close() {
+	m.turn <- struct{}{}
+	defer func() { <-m.turn }()
+	m.shown.drop()
+	m.chain = chain{}
 }

@@ -1,5 +1,5 @@
 // Package shipped reads the decisions that a store has shipped to its bucket, without that store. It hides how a head
-// and a snapshot add up to a catalog. It only gets objects: it puts, deletes and lists nothing.
+// and a snapshot add up to a catalog, and how the tail continues it. It puts and deletes nothing.
 package shipped
 
 import (
@@ -18,6 +18,8 @@ import (
 type Source struct {
 	// Incomplete makes Fold use the former snapshot if the newest is missing or damaged.
 	Incomplete bool
+	// Hasty makes each request only twice. It is for a caller that asks again soon.
+	Hasty bool
 
 	objects object.Store
 	bucket  *cold.Bucket
@@ -40,6 +42,9 @@ var patience = cold.Patience{Total: 2 * time.Minute}
 
 // Patiently calls do until the bucket answers or patience ends. do must be safe to repeat.
 func (s *Source) Patiently(ctx context.Context, do func() error) error {
+	if s.Hasty {
+		return cold.Patiently(ctx, cold.Patience{Attempts: 2}, s.random, do)
+	}
 	return cold.Patiently(ctx, patience, s.random, do)
 }
 

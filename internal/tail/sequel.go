@@ -15,6 +15,8 @@ type Sequel struct {
 	Catalog *catalog.Catalog
 	// Lenient ignores decisions and records that do not fit the catalog. It is for a catalog that has lost decisions.
 	Lenient bool
+	// Decided is called with each decision that Add applies. It may be nil.
+	Decided func(catalog.Decision)
 
 	Place   uint64          // of the newest record in the pieces so far
 	Streams map[uint32]*Run // the records that were added, by the ordinal of their stream
@@ -63,7 +65,9 @@ func (s *Sequel) decisions(w *segment.Walker) error {
 		if err := s.Catalog.Follow(rec.Seq, d); err != nil && !s.Lenient {
 			return fmt.Errorf("%w: %w", cold.ErrDamaged, err)
 		}
-		s.Catalog.Lose(rec.Seq)
+		if s.Catalog.Lose(rec.Seq); s.Decided != nil {
+			s.Decided(d)
+		}
 	}
 	return w.RecordErr()
 }

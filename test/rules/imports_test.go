@@ -84,7 +84,7 @@ var importTable = map[string]row{
 	},
 	"internal/shipped": {
 		code: []string{
-			"internal/tail",
+			"internal/tail", "internal/read", "internal/segment",
 			"internal/ledger", "internal/journal", "internal/catalog", "internal/packs", "internal/tier/cold", "object",
 			"internal/ctxerr",
 		},

@@ -1,0 +1,355 @@
+package aof
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/ctxerr"
+	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/mark"
+	"github.com/aof2/aof/internal/shipped"
+)
+
+// The times of a follower.
+const (
+	followEvery  = 500 * time.Millisecond // from one look at the bucket to the next
+	followWithin = 2 * time.Second        // the longest that OpenOrFollow waits for the bucket
+	followAgain  = 10 * time.Second       // the pause after an error with which Open would have ended
+)
+
+// OpenOrFollow is Open for a store with a Lease that does not wait for this machine's turn. If another machine leads,
+// the store follows: it reads the bucket twice a second, and shows the records there by the same calls and cursors. It
+// takes over when Open would have returned. Its streams and readers then go on, without a gap or a repeated record.
+// [Store.Turn] says which of the two it does.
+//
+// While the store follows:
+//   - Calls that would change it wait for its turn, and their Try forms return WouldBlock(BlockLease). OpenStream
+//     returns as soon as the stream exists. Backups are ErrInvalid.
+//   - A cursor or position that is ahead of the bucket gives ErrStale. Try again a moment later.
+//   - While the bucket is away, the store shows the last state that it has read. If it has read none, Stream and Reader
+//     return ErrUnavailable, and listings are empty.
+//   - If the bucket gets another history, readers that have passed the fork return ErrDiverged, and the store follows
+//     the new history.
+//
+// OpenOrFollow waits at most two seconds for the bucket and for opening the store. Errors in that time are those of
+// Open. Later ones are in Turn.Problem, and the store tries again. ctx is only for this call.
+func OpenOrFollow(ctx context.Context, dir string, opts *Options) (*Store, error) {
+	if ctx.Err() != nil {
+		return nil, ctxerr.Error(ctx)
+	}
+	o, err := opts.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	if o.Lease == 0 {
+		return nil, invalidf("OpenOrFollow needs Options.Lease; without a lease, use Open or InspectBucket")
+	}
+	at := site{fs: o.FS}
+	var f *follower
+	if err = at.hold(ctx, dir, &o); err == nil {
+		f, err = newFollower(newStore(dir, &o, at))
+	}
+	if err != nil {
+		return nil, errors.Join(openError(dir, err), at.giveUp())
+	}
+	if err := f.start(ctx); err != nil {
+		return nil, errors.Join(err, f.close())
+	}
+	o.warnOfUnits()
+	return f.front, nil
+}
+
+// Take makes a store that follows take over without waiting for the lease to run out, also from an owner that has no
+// lease. Use it when the owner is known to be gone: records that only the owner has stay on its disk. Take
+// first watches the bucket for signs of life, and returns when this store leads. It returns nil at once if it does.
+//
+// ErrFenced: the owner is alive, another machine was faster, or this store has lost its turn. After another error the
+// store goes on following.
+func (s *Store) Take(ctx context.Context) error {
+	if f := present(s).follower; f != nil {
+		if err := f.candidate.take(ctx, f.ended); err != nil {
+			return openError(s.dir, err)
+		}
+	}
+	if err := inTurn(ctx, &s); err != nil {
+		return err
+	}
+	return s.Turn().Lost
+}
+
+// follower is the state behind a store from OpenOrFollow. That store, the front, only passes calls on to a life. A life
+// that follows is a Store made of the view of a bucket. It is replaced if the bucket's history is, and at last by an
+// ordinary Store.
+type follower struct {
+	front     *Store
+	life      atomic.Pointer[Store]
+	candidate *candidate
+	feed      *streamFeed // delivers the events of the lives that follow
+
+	looks  mark.Mark     // counts the looks at the bucket; ends with ended
+	ended  chan struct{} // closed when the store leads, or is closed
+	cancel context.CancelFunc
+	work   sync.WaitGroup
+	public atomic.Bool // OpenOrFollow has returned, so a caller may have listed the streams
+
+	mu struct {
+		sync.Mutex
+		seen    time.Time // when the last look began that showed everything; zero for none
+		trouble error     // why the last look did not
+		knows   bool      // the life is that of a head, or the bucket was seen to be empty
+	}
+}
+
+// newFollower returns a follower whose life has no streams.
+func newFollower(front *Store) (*follower, error) {
+	f := &follower{front: front, ended: make(chan struct{}), feed: &streamFeed{tell: front.events.emitStream}}
+	front.follower = f
+	f.candidate = newCandidate(front.dir, &front.opts, front.site, front.events)
+	f.candidate.behind = f.behind
+	blank, err := mirror(nil, shipped.State{Catalog: catalog.New()}, front.opts, nil)
+	if err == nil {
+		f.life.Store(f.lifeOf(blank))
+	}
+	return f, err
+}
+
+// lifeOf makes a life that follows.
+func (f *follower) lifeOf(v *View) *Store {
+	s, l := newStore(f.front.dir, &f.front.opts, site{fs: v.fs}), v.loaded
+	s.follower, s.view, s.events, s.fetches = f, v, v.events, v.fetches
+	s.journal, s.ledger, s.recovery, s.tier, s.cold, s.locator = l.journal, l.ledger, l.report, l.tier, l.cold, l.locator
+	v.bucket.Changed = func(was, now *catalog.Catalog, ordinals []uint32) { f.tellStreams(s, was, now, ordinals) }
+	return s
+}
+
+// start starts the goroutines. It returns when the store leads, or follows and has looked at the bucket, or after
+// followWithin.
+func (f *follower) start(ctx context.Context) error {
+	waits, failed := make(chan struct{}), make(chan error, 1)
+	signal := sync.OnceFunc(func() { close(waits) })
+	f.front.events.tell(func(e Event) {
+		if e.Kind == EventWaiting {
+			signal()
+		}
+	})
+	var living context.Context
+	living, f.cancel = context.WithCancel(context.Background())
+	f.work.Go(func() { f.run(living, failed) })
+	defer f.public.Store(true)
+	late := time.NewTimer(followWithin)
+	defer late.Stop()
+	for next, looked := (<-chan struct{})(waits), false; ; next, looked = f.looks.Reached(1), true {
+		select {
+		case <-next:
+			if !looked {
+				continue
+			}
+		case err := <-failed:
+			return err
+		case <-ctx.Done():
+			return ctxerr.Error(ctx)
+		case <-f.ended:
+		case <-late.C:
+		}
+		return nil
+	}
+}
+
+// run follows the bucket until the store leads or ctx ends. It sends the candidate's first error to failed.
+func (f *follower) run(ctx context.Context, failed chan<- error) {
+	watching, stop := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() { f.watch(watching) })
+	s, err := f.candidate.await(ctx)
+	for ; err != nil && ctx.Err() == nil; s, err = f.candidate.await(ctx) {
+		err = openError(f.front.dir, err)
+		select {
+		case failed <- err:
+		default:
+		}
+		f.candidate.say(f.candidate.leader(), err)
+		select {
+		case <-time.After(followAgain):
+		case <-ctx.Done():
+		}
+	}
+	stop()
+	watcher.Wait()
+	if s != nil {
+		f.replace(s)
+		f.end()
+	}
+}
+
+// end wakes the calls that wait for the turn.
+func (f *follower) end() {
+	close(f.ended)
+	f.looks.End()
+	f.candidate.changed.End()
+}
+
+// watch looks at the bucket until ctx ends.
+func (f *follower) watch(ctx context.Context) {
+	for ctx.Err() == nil {
+		began, next := time.Now(), time.After(followEvery)
+		err := f.look(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		f.mu.Lock()
+		f.mu.knows = f.mu.knows || err == nil || !isBlank(f.life.Load())
+		if f.mu.trouble = err; err == nil {
+			f.mu.seen = began
+		}
+		f.mu.Unlock()
+		f.looks.Advance(f.looks.At() + 1)
+		select {
+		case <-next:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// isBlank reports whether a life is that of no bucket.
+func isBlank(life *Store) bool { return life.journal.Store() == [16]byte{} }
+
+// look moves the life on to the bucket's present state, or replaces it. It returns nil if the life has all records of
+// the bucket.
+func (f *follower) look(ctx context.Context) error {
+	life := f.life.Load()
+	v, err := life.view, error(nil)
+	if !isBlank(life) {
+		_, err = v.Refresh(ctx)
+	}
+	if isBlank(life) || errors.Is(err, ErrDiverged) {
+		source := shipped.NewSource(life.opts.Cold, randomOf(life.opts.FS))
+		source.Hasty = true
+		diverged := err
+		if v, err = viewBucket(ctx, source, life.opts, f.tell); err == nil {
+			if diverged != nil {
+				f.tell(Event{Kind: EventWaiting, Detail: "this machine follows the new history", Err: diverged})
+			}
+			f.replace(f.lifeOf(v))
+		} else if errors.Is(err, ErrNotFound) && diverged == nil {
+			return nil // nothing was uploaded yet
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if stuck := v.bucket.Stuck(); stuck != nil {
+		return fmt.Errorf("%w: %s", ErrUnavailable, stuck.Error()) // no record is known to be lost
+	}
+	return nil
+}
+
+// replace makes next the life, and ends the one that followed. Its readers then move on to next.
+func (f *follower) replace(next *Store) {
+	life := f.life.Load()
+	was, _ := life.ledger.Freeze()
+	now, _ := next.ledger.Freeze()
+	var ordinals []uint32
+	for _, n := range append(was.Names(), now.Names()...) {
+		ordinals = append(ordinals, n.Ordinal)
+	}
+	slices.Sort(ordinals)
+	f.life.Store(next)
+	f.tellStreams(life, was, now, slices.Compact(ordinals))
+	_ = life.view.Close() // it has no files
+}
+
+// tell delivers an event of a life that follows. It does not wait for the listeners.
+func (f *follower) tell(e Event) { f.feed.add(journal.Ticket{}, e) }
+
+// tellStreams reports those of the streams that were deleted or created between two catalogs. It makes the life forget
+// the handles of the deleted ones.
+func (f *follower) tellStreams(life *Store, was, now *catalog.Catalog, ordinals []uint32) {
+	var deleted, created []Event
+	for _, ordinal := range ordinals {
+		before, lived := was.ByOrdinal(ordinal)
+		after, lives := now.ByOrdinal(ordinal)
+		lived, lives = lived && !before.Deleted, lives && !after.Deleted
+		if lived && lives && before.Name == after.Name && before.CreatedMs == after.CreatedMs {
+			continue
+		}
+		if lived {
+			deleted = append(deleted, Event{Kind: EventDeleted, Stream: before.Name, StreamID: ordinal})
+			life.mu.Lock()
+			delete(life.mu.streams, ordinal)
+			life.mu.Unlock()
+		}
+		if at := time.UnixMilli(after.CreatedMs); lives {
+			created = append(created, Event{Kind: EventCreated, Time: at, Stream: after.Name, StreamID: ordinal})
+		}
+	}
+	if f.public.Load() {
+		for _, e := range append(deleted, created...) { // a name may have been given again
+			f.tell(e)
+		}
+	}
+}
+
+// sight returns when the last look began that showed everything, and why later ones did not.
+func (f *follower) sight() (seen time.Time, trouble error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.mu.seen, f.mu.trouble
+}
+
+// sees returns nil if the life knows which streams there are. It waits for the first look.
+func (f *follower) sees(ctx context.Context) error {
+	select {
+	case <-f.looks.Reached(1):
+	case <-ctx.Done():
+		return ctxerr.Error(ctx)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.mu.knows || f.looks.Ended() {
+		return nil
+	}
+	return fmt.Errorf("%w: this machine has not read the bucket yet: %s", ErrUnavailable, f.mu.trouble.Error())
+}
+
+// check is Store.CheckBucket. The last look answers for it.
+func (f *follower) check(ctx context.Context) error {
+	err := f.sees(ctx)
+	_, trouble := f.sight()
+	return cmp.Or(present(f.front).use(context.Background()), err, trouble)
+}
+
+// behind is since when the life may lack records that the bucket has.
+func (f *follower) behind() time.Duration {
+	seen, _ := f.sight()
+	return time.Since(cmp.Or(seen, f.candidate.zero))
+}
+
+func (f *follower) turn() Turn {
+	t := f.candidate.turn()
+	t.Behind = f.behind()
+	return t
+}
+
+// close is Store.Close.
+func (f *follower) close() (err error) {
+	f.cancel()
+	f.work.Wait()
+	if life := f.life.Load(); life.follower == nil {
+		err = life.Close()
+	} else {
+		life.mu.Lock()
+		life.mu.closed = true
+		life.mu.Unlock()
+		f.end()
+		err = errors.Join(life.view.Close(), f.front.giveUp())
+	}
+	f.feed.end()
+	return err
+}
