@@ -35,7 +35,8 @@ func keepAndClear(ctx context.Context, fsy fsys.FS, opts *Options, theirs winner
 		there, err = kept.HasJournal(fsy)
 	}
 	if there {
-		k := &keeping{fs: fsy, opts: opts, theirs: theirs, note: kept.Note{At: opts.Now(), To: theirs.name}}
+		k := &keeping{fs: fsy, opts: opts, theirs: theirs}
+		k.note = kept.Note{At: opts.Now(), Store: fmt.Sprintf("%x", theirs.store), To: theirs.name}
 		err = errors.Join(k.run(ctx), finishKept(ctx, fsy, opts))
 	}
 	if errors.Is(err, fsys.ErrNoSpace) && !errors.Is(err, ErrFull) {

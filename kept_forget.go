@@ -12,6 +12,7 @@ import (
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/kept"
 	"github.com/aof2/aof/internal/ledger"
+	"github.com/aof2/aof/internal/tier/cold"
 )
 
 // keptChoice selects streams of kept stores by their entries in the note.
@@ -26,7 +27,7 @@ func keptByName(known *ledger.Ledger, name string, o ForgetOptions) keptChoice {
 	return func(n *kept.Stream) bool {
 		meant, follows := n.Name == name, Seq(1) // follows is the seq of the first record since the takeover
 		if n.Same && o.ID != 0 {
-			meant = n.ID == o.ID
+			meant = n.ID == o.ID && (meant || name == "")
 		}
 		if n.Same && len(n.Seqs) > 0 {
 			follows = Seq(n.Seqs[0].First)
@@ -46,14 +47,46 @@ func keptBy(is func(name string, id uint32) bool) keptChoice {
 	}
 }
 
-// forgetDeletedKept forgets the kept records of the streams that the leader has deleted. A follower calls it when its
-// catalog has changed. It holds the lock of the directory, and keepAndClear is not running. Unless there is something
-// to forget, the call reads only the notes. After an error, the next call continues.
-func forgetDeletedKept(ctx context.Context, fsy fsys.FS, leader *catalog.Catalog) error {
-	deleted := func(n kept.Stream) bool { return n.Same && leader.Gone(n.ID) }
+// keptLooks is how often at most a machine that waits for its turn looks for deletions of streams that it has kept.
+const keptLooks = 10 * time.Second
+
+// keptWatch forgets the kept records of streams that the leader deletes, while this machine waits for its turn.
+type keptWatch struct {
+	heard uint64    // the last decision of the leader that was carried out here
+	again time.Time // no look is taken before then
+}
+
+// look reads the leader's catalog, if that has changed and something is kept.
+func (w *keptWatch) look(ctx context.Context, c *candidate, head *cold.Head) {
+	if head.LastSeq() == w.heard || time.Now().Before(w.again) {
+		return
+	}
+	w.again = time.Now().Add(keptLooks)
+	if stores, _, err := kept.Stores(c.fs); err == nil && len(stores) == 0 {
+		return
+	}
+	if k, err := c.source.Fold(ctx, head); err == nil { // the next look tries again
+		w.hear(ctx, c, winner{catalog: k.Catalog, store: head.Store})
+	}
+}
+
+// hear carries out the deletions in a catalog. A failure is only reported, because it must not hinder a takeover.
+func (w *keptWatch) hear(ctx context.Context, c *candidate, leader winner) {
+	if err := forgetDeletedKept(ctx, fsys.Guard(c.fs, c.lock), leader); err == nil {
+		w.heard = leader.catalog.LastSeq()
+	} else if ctx.Err() == nil {
+		c.events.emit(Event{Kind: EventFailed, Detail: "forget the kept records of a deleted stream", Err: err})
+	}
+}
+
+// forgetDeletedKept forgets the kept records of the streams that the leader has deleted. The caller holds the lock of
+// the directory. Unless there is something to forget, only the notes are read. After an error, the next call continues.
+func forgetDeletedKept(ctx context.Context, fsy fsys.FS, leader winner) error {
+	deleted := func(n kept.Stream) bool { return n.Same && leader.catalog.Gone(n.ID) }
 	stores, _, err := kept.Stores(fsy)
 	for _, dir := range stores {
-		if note, _ := kept.ReadNote(fsys.Sub(fsy, dir)); slices.ContainsFunc(note.Streams, deleted) {
+		note, _ := kept.ReadNote(fsys.Sub(fsy, dir))
+		if note.Store == fmt.Sprintf("%x", leader.store) && slices.ContainsFunc(note.Streams, deleted) {
 			_, failed := forgetIn(ctx, fsy, dir, func(n *kept.Stream) bool { return deleted(*n) })
 			err = cmp.Or(err, failed)
 		}

@@ -90,7 +90,9 @@ func TestAFollowerClearsTheKeptRecordsOfADeletedStream(t *testing.T) {
 		taker.add("c1 of another stream")
 		m.must(taker.DeleteStream(t.Context(), "c"))
 		m.must(taker.DeleteStream(t.Context(), "a"))
-		leader := taker.history().catalog
+		leader := taker.history()
+		m.must(forgetDeletedKept(t.Context(), m.disk, winner{catalog: leader.catalog})) // of another store
+		m.expect("a3", "b2", "c1")
 		var mu sync.Mutex
 		disks, rng := []*memfs.Mem{m.disk}, rand.New(rand.NewPCG(3, 4))
 		m.disk.SetHook(func(op *memfs.Op) error {

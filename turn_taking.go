@@ -104,6 +104,7 @@ func (c *candidate) getReady(ctx context.Context, head *cold.Head, stand standin
 			return err
 		}
 	}
+	c.kept.look(ctx, c, head)
 	return c.probe(ctx)
 }
 
@@ -170,6 +171,7 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 		if err := c.vacate(ctx, winner{catalog: theirs, store: head.Store, name: head.Lease.Name}); err != nil {
 			return err
 		}
+		c.kept.hear(ctx, c, winner{catalog: theirs, store: head.Store})
 		c.holds, c.past = nil, suspicions{}
 		return notes.Settle(fsy, c.opts.Now)
 	}

@@ -31,6 +31,7 @@ type candidate struct {
 	random    func() uint64
 	zero      time.Time // of the steady clock
 	watch     lease.Watch
+	kept      keptWatch
 
 	holds    *holding   // nil until the directory is read, and after it has changed
 	past     suspicions // of that directory

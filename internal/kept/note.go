@@ -18,6 +18,7 @@ const noteName = "note"
 // where Forget finds them.
 type Note struct {
 	At      time.Time `json:"at"`
+	Store   string    `json:"store"`        // the id of the old store, in hexadecimal digits
 	To      string    `json:"to,omitempty"` // the machine that had the turn then
 	Streams []Stream  `json:"streams,omitempty"`
 	Damaged []string  `json:"damaged,omitempty"` // files of the old store that stay in Old
