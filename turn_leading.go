@@ -22,7 +22,7 @@ type leading struct {
 	store    *Store
 	replaces *cold.Head // see cold.Tenancy
 	took     takeover
-	keeper   *lease.Keeper
+	holder   *lease.Holder
 	serves   atomic.Bool // Open has returned the store
 
 	roster *lease.Roster
@@ -65,29 +65,29 @@ func (l *leading) keep(b *mover.Bucket) {
 		return
 	}
 	s := l.store
-	l.keeper = lease.Keep(b.Head, lease.Config{
+	l.holder = lease.Hold(b.Head, lease.Config{
 		Lease: s.opts.lease(), Replaces: l.replaces, Now: s.opts.Now, Lost: s.journal.Depose, Tell: l.tell,
 	})
-	b.Lease = l.keeper
-	s.journal.Under(l.keeper)
+	b.Lease = l.holder
+	s.journal.Under(l.holder)
 }
 
 func (l *leading) start() {
 	if l != nil {
-		l.keeper.Start()
+		l.holder.Start()
 	}
 }
 
 // take returns when the bucket is this life's, and knows the store.
 func (l *leading) take(ctx context.Context) error {
 	s, m := l.store, l.store.uploads.mover
-	acted, changed := s.coordinator.Acted(), l.keeper.Changed()
+	acted, changed := s.coordinator.Acted(), l.holder.Changed()
 	before := acted.At()
 	s.journal.GetReady()
 	m.Lead()
 	for {
 		act, move, change := acted.At(), m.Moved().At(), changed.At()
-		status := l.keeper.Status()
+		status := l.holder.Status()
 		if m.Leads() && status.Left > 0 {
 			return nil
 		}
@@ -119,7 +119,7 @@ func (l *leading) listener(tell func(mover.Event)) func(mover.Event) {
 	}
 	return func(e mover.Event) {
 		if mover.IsFenced(e.Err) && (e.Move.Kind != mover.Visit || errors.Is(e.Err, cold.ErrFenced)) {
-			l.keeper.Lose(e.Err)
+			l.holder.Lose(e.Err)
 		} else {
 			tell(e)
 		}
@@ -145,9 +145,9 @@ func (l *leading) tell(now lease.Status) {
 }
 
 func (l *leading) turn() Turn {
-	o, changed := &l.store.opts, l.keeper.Changed()
+	o, changed := &l.store.opts, l.holder.Changed()
 	next := changed.Reached(changed.At() + 1)
-	now := l.keeper.Status()
+	now := l.holder.Status()
 	t := Turn{
 		Lease: o.Lease, Leads: true, Lapsed: now.Lapsed, Left: now.Left, Leader: o.Name, Address: o.Address,
 		TookOver: l.took.at, From: l.took.from.Name, Changed: next,
@@ -165,7 +165,7 @@ func (l *leading) turn() Turn {
 // drain refuses further appends, and uploads the accepted ones. It prefers packs, because the next leader need not read
 // them before it begins. If they take too long, the tail will do.
 func (l *leading) drain() {
-	if l == nil || l.keeper.Status().Lost != nil {
+	if l == nil || l.holder.Status().Lost != nil {
 		return
 	}
 	s, u := l.store, l.store.uploads
@@ -201,7 +201,7 @@ func (l *leading) flush(ctx context.Context) bool {
 func (l *leading) closing() {
 	if l != nil {
 		l.store.journal.RefuseCallers()
-		l.keeper.Closing()
+		l.holder.Closing()
 	}
 }
 
@@ -211,12 +211,12 @@ func (l *leading) stop(durable bool) {
 	if l == nil {
 		return
 	}
-	l.keeper.Stop()
+	l.holder.Stop()
 	if l.cancel != nil {
 		l.cancel()
 		l.reader.Wait()
 	}
-	if !l.drains || l.keeper.Status().Lost != nil {
+	if !l.drains || l.holder.Status().Lost != nil {
 		return
 	}
 	s, err := l.store, l.lacking
@@ -226,7 +226,7 @@ func (l *leading) stop(durable bool) {
 	if err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
 		defer cancel()
-		err = translate(l.keeper.GiveBack(ctx))
+		err = translate(l.holder.GiveBack(ctx))
 	}
 	if err != nil {
 		s.events.emit(Event{Kind: EventFailed, Err: fmt.Errorf(

@@ -105,6 +105,18 @@ func (c *candidate) getReady(ctx context.Context, head *cold.Head, stand standin
 		}
 	}
 	c.kept.look(ctx, c, head)
+	return c.fit(ctx)
+}
+
+// leastFree is less than any store needs to begin.
+const leastFree = 1 << 20
+
+// fit says why this machine could not take over: its disk is full, or it cannot rely on the bucket.
+func (c *candidate) fit(ctx context.Context) error {
+	empty := c.holds == nil || c.holds.Store == [16]byte{} // a store that is cleared leaves room
+	if u, err := c.fs.Usage(); err == nil && empty && (u.Free < leastFree || u.NoNames) {
+		return fmt.Errorf("%w: the disk has no room for the store: %w", ErrFull, fsys.ErrNoSpace)
+	}
 	return c.probe(ctx)
 }
 
@@ -147,7 +159,7 @@ func (c *candidate) vacate(ctx context.Context, theirs winner) error {
 // takeOver takes the bucket by replacing head, and restores the store into the directory. It renews the lease while
 // that lasts. A crash leaves a directory without a store, one that was left behind, or one that is at home.
 func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
-	if err := c.probe(ctx); err != nil {
+	if err := c.fit(ctx); err != nil {
 		return err
 	}
 	fsy := fsys.Guard(c.fs, c.lock)
@@ -158,7 +170,7 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 		return err
 	}
 	r.leased = cold.NewBucket(c.opts.Cold, c.random)
-	keeper := lease.Keep(r.leased, lease.Config{Lease: c.opts.lease(), Replaces: head, Now: c.opts.Now})
+	holder := lease.Hold(r.leased, lease.Config{Lease: c.opts.lease(), Replaces: head, Now: c.opts.Now})
 	r.vacate = func(taken *cold.Head, theirs *catalog.Catalog) error {
 		if c.holds.Store == taken.Store { // the records of the tail are not kept a second time
 			sequel := &tail.Sequel{Catalog: theirs}
@@ -175,15 +187,15 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 		c.holds, c.past = nil, suspicions{}
 		return notes.Settle(fsy, c.opts.Now)
 	}
-	keeper.Start()
+	holder.Start()
 	err = r.fill(ctx, *head, k)
-	keeper.Stop()
+	holder.Stop()
 	if err == nil {
 		c.took = takeover{c.opts.Now(), head.Lease}
 	} else if r.leased.State().Claim != 0 { // other machines get the first chance
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		_ = keeper.GiveBack(limited) // otherwise the lease runs out
+		_ = holder.GiveBack(limited) // otherwise the lease runs out
 		c.again = time.Now().Add(min(c.opts.Lease, time.Minute) + 2*triesAgain)
 	}
 	return err

@@ -158,7 +158,7 @@ func (s *Store) uploadErr() error {
 	_, away := m.Met()
 	trouble, _ := m.Trouble()
 	if s.leading != nil {
-		trouble = cmp.Or(s.leading.keeper.Status().Lost, trouble)
+		trouble = cmp.Or(s.leading.holder.Status().Lost, trouble)
 	}
 	return translate(cmp.Or(m.Fenced(), trouble, away, m.Bound()))
 }

@@ -4,7 +4,7 @@
 // The lease protects no data: the conditional put of the head does that. No clock is compared with that of another
 // machine.
 //
-// The rules are in this file, and are pure: they read no clock and make no request. A Keeper applies them for the
+// The rules are in this file, and are pure: they read no clock and make no request. A Holder applies them for the
 // owner.
 package lease
 

@@ -54,7 +54,7 @@ type Bucket struct {
 	Usage *Usage        // counts reads; nil if reading hydrates nothing
 	Anew  bool          // an empty bucket may replace the previous one
 	Home  *notes.Home   // nil if the store was never elsewhere
-	Lease *lease.Keeper // nil without a lease
+	Lease *lease.Holder // nil without a lease
 }
 
 // Event is something the mover did to the bucket, or could not do.

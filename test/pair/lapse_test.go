@@ -57,8 +57,9 @@ func TestAppendsWaitWhileTheBucketIsAway(t *testing.T) {
 		}
 		a.has("one", "two")
 
-		w.bucket.SetScript(nil)
 		a.line.cut.Store(true) // the follower is the first to see the bucket again
+		pass(time.Second)
+		w.bucket.SetScript(nil)
 		b.follows(3 * looks)
 		a.line.cut.Store(false)
 		pass(time.Second)

@@ -1,6 +1,7 @@
 package pair_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,6 +54,7 @@ func inWorld(t *testing.T, test func(w *world)) {
 type machine struct {
 	w    *world
 	disk *memfs.Mem
+	dir  string // used instead of disk, if it is set
 	line *line
 	opts *aof.Options
 	skew atomic.Int64 // of the wall clock
@@ -90,11 +92,14 @@ func (w *world) on(disk *memfs.Mem, name string) *machine {
 
 // start begins Open.
 func (m *machine) start() *machine {
+	if m.dir != "" {
+		m.opts.FS = nil
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel, m.opened = cancel, make(chan struct{})
 	go func() {
 		defer close(m.opened)
-		m.store, m.err = aof.Open(ctx, m.opts.Name, m.opts)
+		m.store, m.err = aof.Open(ctx, cmp.Or(m.dir, m.opts.Name), m.opts)
 	}()
 	return m
 }

@@ -191,7 +191,12 @@ func TestATakeoverThatLastsLongIsRenewed(t *testing.T) {
 		pass(looks / 2)
 		c := w.machine("c").start().follows(looks * 3 / 4)
 		var once sync.Once
-		b.disk.SetHook(func(*memfs.Op) error { once.Do(func() { <-time.After(3 * term) }); return nil })
+		b.disk.SetHook(func(op *memfs.Op) error {
+			if op.Kind == memfs.OpWrite {
+				once.Do(func() { <-time.After(3 * term) })
+			}
+			return nil
+		})
 		c.line.cut.Store(true)
 		a.end()
 		pass(looks)
@@ -201,16 +206,34 @@ func TestATakeoverThatLastsLongIsRenewed(t *testing.T) {
 	})
 }
 
-func TestAFollowerWithAFullDiskLetsAnotherTakeOver(t *testing.T) {
+func TestAFollowerWithAFullDiskSaysSoInTime(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a, b := w.pair()
 		b.disk.SetFree(0)
+		if e := b.follows(looks).told(aof.EventWaiting); !errors.Is(e[len(e)-1].Err, aof.ErrFull) {
+			w.Errorf("b has said %+v", e)
+		}
+		a.end()
+		b.follows(term).disk.SetFree(1 << 30)
+		b.leads(3 * looks).has("one")
+	})
+}
+
+func TestAFollowerWhoseTakeoverFailsLetsAnotherTakeOver(t *testing.T) {
+	inWorld(t, func(w *world) {
+		a, b := w.pair()
+		b.disk.SetHook(func(op *memfs.Op) error {
+			if op.Kind == memfs.OpWrite {
+				return fsys.ErrNoSpace
+			}
+			return nil
+		})
 		a.end()
 		if e := b.follows(looks).told(aof.EventWaiting); !errors.Is(e[len(e)-1].Err, fsys.ErrNoSpace) {
 			w.Errorf("b has said %+v", e)
 		}
 		w.machine("c").start().leads(0).append(aof.AckDurable, "two").end()
-		b.disk.SetFree(1 << 30)
+		b.disk.SetHook(nil)
 		b.leads(2*term).has("one", "two")
 	})
 }
@@ -358,7 +381,7 @@ func (s *storm) watch(d time.Duration) {
 }
 
 func TestNoRecordInTheBucketIsLostInAStorm(t *testing.T) {
-	for seed := range uint64(testsize.Pick(t, 1, 40)) {
+	for seed := range uint64(testsize.Pick(t, 1, 20, 2000)) {
 		inWorld(t, func(w *world) {
 			s, rng := &storm{world: w, stores: map[string]*aof.Store{}}, rand.New(rand.NewPCG(seed, 3))
 			w.bucket.SetScript(objecttest.Random(seed, 8, objecttest.Refuse, objecttest.Lose, objecttest.Late, objecttest.Twice))

@@ -2,6 +2,7 @@ package pair_test
 
 import (
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -42,6 +43,27 @@ func TestAFollowerTakesOverALeaseAfterTheLeaderHasDied(t *testing.T) {
 		left := a.append(aof.AckBucket, "one").store.Turn().Left
 		a.dies()
 		b.follows(left + term/10 - time.Millisecond).leads(looks + time.Millisecond).has("one")
+	})
+}
+
+func TestMachinesTakeTurnsInRealDirectories(t *testing.T) {
+	root := t.TempDir()
+	inWorld(t, func(w *world) {
+		start := func(name string) *machine {
+			m := w.machine(name)
+			m.dir = filepath.Join(root, name)
+			return m.start()
+		}
+		a := start("a").leads(0).append(aof.AckBucket, "one")
+		b := start("b").follows(looks)
+		start("b").refuses(aof.ErrLocked)
+		a.append(aof.AckDurable, "two").end()
+		b.leads(looks).append(aof.AckDurable, "three")
+		a = start("a").follows(looks)
+		b.end()
+		a.leads(looks).line.cut.Store(true)
+		a.append(aof.AckDurable, "four").end()
+		start("a").leads(0).has("one", "two", "three", "four")
 	})
 }
 

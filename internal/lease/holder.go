@@ -19,16 +19,16 @@ var (
 	ErrRunOut = errors.New("the lease had run out when the store was closed")
 )
 
-// Config is what a Keeper works with.
+// Config is what a Holder works with.
 type Config struct {
 	Lease    cold.Lease
 	Replaces *cold.Head       // see cold.Tenancy
 	Now      func() time.Time // the wall clock
 
-	// Lost is called once, before any caller learns from the Keeper that the lease is lost. It must not wait. It may be
+	// Lost is called once, before any caller learns from the Holder that the lease is lost. It must not wait. It may be
 	// nil.
 	Lost func(error)
-	// Tell is called from a goroutine of the Keeper when the lease has run out, holds again, or is lost. It may be nil.
+	// Tell is called from a goroutine of the Holder when the lease has run out, holds again, or is lost. It may be nil.
 	Tell func(Status)
 }
 
@@ -41,9 +41,9 @@ type Status struct {
 	By      cold.Lease    // of the machine that has taken over, if that is known
 }
 
-// Keeper renews the lease of an owner, and says whether it holds. Until the bucket is taken, the lease counts as
+// Holder renews the lease of an owner, and says whether it holds. Until the bucket is taken, the lease counts as
 // holding: the claim needs a decision, and the store has no callers yet. Any goroutine may call the methods.
-type Keeper struct {
+type Holder struct {
 	cfg    Config
 	bucket *cold.Bucket
 	zero   time.Time // of the steady clock
@@ -64,110 +64,110 @@ type Keeper struct {
 	}
 }
 
-// Keep makes a bucket that is not taken yet put a lease into its head. The caller calls Start, and then Stop.
-func Keep(bucket *cold.Bucket, cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, bucket: bucket, zero: time.Now()}
-	bucket.Under(cold.Tenancy{Lease: cfg.Lease, Replaces: cfg.Replaces, Putting: k.putting, Deposed: k.deposed})
-	return k
+// Hold makes a bucket that is not taken yet put a lease into its head. The caller calls Start, and then Stop.
+func Hold(bucket *cold.Bucket, cfg Config) *Holder {
+	h := &Holder{cfg: cfg, bucket: bucket, zero: time.Now()}
+	bucket.Under(cold.Tenancy{Lease: cfg.Lease, Replaces: cfg.Replaces, Putting: h.putting, Deposed: h.deposed})
+	return h
 }
 
 // Start starts the goroutines.
-func (k *Keeper) Start() {
+func (h *Holder) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
-	k.cancel = cancel
-	k.workers.Go(func() { k.renew(ctx) })
-	k.workers.Go(func() { k.report(ctx) })
+	h.cancel = cancel
+	h.workers.Go(func() { h.renew(ctx) })
+	h.workers.Go(func() { h.report(ctx) })
 }
 
 // Stop ends the renewals and every wait.
-func (k *Keeper) Stop() {
-	k.cancel()
-	k.workers.Wait()
-	k.closing.Store(true)
-	k.renewals.End()
-	k.changed.End()
+func (h *Holder) Stop() {
+	h.cancel()
+	h.workers.Wait()
+	h.closing.Store(true)
+	h.renewals.End()
+	h.changed.End()
 }
 
 // GiveBack lets another machine take over at once. It is called after Stop, when nothing is acknowledged any more.
-func (k *Keeper) GiveBack(ctx context.Context) error {
-	return cold.Patiently(ctx, cold.Patience{}, nil, func() error { return k.bucket.GiveBack(ctx) })
+func (h *Holder) GiveBack(ctx context.Context) error {
+	return cold.Patiently(ctx, cold.Patience{}, nil, func() error { return h.bucket.GiveBack(ctx) })
 }
 
-func (k *Keeper) now() Moment {
-	return Moment{Steady: time.Since(k.zero), Wall: time.Duration(k.cfg.Now().UnixNano())}
+func (h *Holder) now() Moment {
+	return Moment{Steady: time.Since(h.zero), Wall: time.Duration(h.cfg.Now().UnixNano())}
 }
 
 // putting notes that a put of the head begins. The bucket calls it and its result for one put at a time.
-func (k *Keeper) putting() (landed func()) {
-	began := k.now()
+func (h *Holder) putting() (landed func()) {
+	began := h.now()
 	return func() {
-		t := Term{Length: k.cfg.Lease.Length}
-		if before := k.term.Load(); before != nil {
+		t := Term{Length: h.cfg.Lease.Length}
+		if before := h.term.Load(); before != nil {
 			t = *before
 		}
 		t = t.Renewed(began)
-		k.term.Store(&t)
-		k.update(func(s *Status) { s.Trouble = nil })
-		k.renewals.Advance(k.renewals.At() + 1)
+		h.term.Store(&t)
+		h.update(func(s *Status) { s.Trouble = nil })
+		h.renewals.Advance(h.renewals.At() + 1)
 	}
 }
 
-func (k *Keeper) deposed(by cold.Lease) {
+func (h *Holder) deposed(by cold.Lease) {
 	taker := "a store without a lease"
 	if by.Length > 0 {
 		taker = by.Name
 	}
-	k.lose(by, fmt.Errorf("%w: %s has taken over; close the store, and open it again to wait for the next turn",
+	h.lose(by, fmt.Errorf("%w: %s has taken over; close the store, and open it again to wait for the next turn",
 		ErrLost, taker))
 }
 
 // Lose ends the lease for good, because this life may not change the bucket any more.
-func (k *Keeper) Lose(why error) { k.lose(cold.Lease{}, fmt.Errorf("%w: %w", ErrLost, why)) }
+func (h *Holder) Lose(why error) { h.lose(cold.Lease{}, fmt.Errorf("%w: %w", ErrLost, why)) }
 
-func (k *Keeper) lose(by cold.Lease, err error) {
-	k.losing.Do(func() {
-		if k.cfg.Lost != nil {
-			k.cfg.Lost(err)
+func (h *Holder) lose(by cold.Lease, err error) {
+	h.losing.Do(func() {
+		if h.cfg.Lost != nil {
+			h.cfg.Lost(err)
 		}
-		k.update(func(s *Status) { s.Lost, s.By = err, by })
-		k.lost.Store(true)
+		h.update(func(s *Status) { s.Lost, s.By = err, by })
+		h.lost.Store(true)
 	})
 }
 
 // update applies change to the status, brings the status up to date with the clocks, and returns it.
-func (k *Keeper) update(change func(*Status)) Status {
-	now := k.now()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	s := &k.mu.status
+func (h *Holder) update(change func(*Status)) Status {
+	now := h.now()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s := &h.mu.status
 	before := *s
 	change(s)
 	s.Left, s.Lapsed = 0, false
-	if t := k.term.Load(); t != nil && s.Lost == nil {
+	if t := h.term.Load(); t != nil && s.Lost == nil {
 		s.Left, s.Lapsed = min(max(0, t.Length-t.Age(now)), t.Length), !t.Holds(now)
 	}
 	if s.Lapsed != before.Lapsed || (s.Lost == nil) != (before.Lost == nil) {
-		k.changed.Advance(k.changed.At() + 1)
+		h.changed.Advance(h.changed.At() + 1)
 	}
 	return *s
 }
 
 // Status returns the state of the lease.
-func (k *Keeper) Status() Status { return k.update(func(*Status) {}) }
+func (h *Holder) Status() Status { return h.update(func(*Status) {}) }
 
 // Changed counts up when the lease runs out, holds again or is lost, and at Closing. It ends with Stop.
-func (k *Keeper) Changed() *mark.Mark { return &k.changed }
+func (h *Holder) Changed() *mark.Mark { return &h.changed }
 
 // Holds reports whether the owner may acknowledge. If it may not and err is nil, another call is worthwhile once
 // Changed has counted up.
-func (k *Keeper) Holds() (ok bool, err error) {
-	if t := k.term.Load(); !k.lost.Load() && (t == nil || t.Holds(k.now())) {
+func (h *Holder) Holds() (ok bool, err error) {
+	if t := h.term.Load(); !h.lost.Load() && (t == nil || t.Holds(h.now())) {
 		return true, nil
 	}
-	switch s := k.Status(); {
+	switch s := h.Status(); {
 	case s.Lost != nil:
 		return false, s.Lost
-	case s.Lapsed && k.closing.Load():
+	case s.Lapsed && h.closing.Load():
 		return false, ErrRunOut
 	default:
 		return !s.Lapsed, nil
@@ -176,67 +176,67 @@ func (k *Keeper) Holds() (ok bool, err error) {
 
 // Closing makes a lease that has run out an error of Holds, because the store cannot wait any longer. The renewals go
 // on.
-func (k *Keeper) Closing() {
-	k.closing.Store(true)
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.changed.Advance(k.changed.At() + 1)
+func (h *Holder) Closing() {
+	h.closing.Store(true)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.changed.Advance(h.changed.At() + 1)
 }
 
 // GiveWay waits while a renewal is late, for half of the lease at most. An upload calls it before each piece that it
-// sends, so that a full line lets the head through. k may be nil.
-func (k *Keeper) GiveWay(stop <-chan struct{}) {
-	if k == nil {
+// sends, so that a full line lets the head through. h may be nil.
+func (h *Holder) GiveWay(stop <-chan struct{}) {
+	if h == nil {
 		return
 	}
-	renewed := k.renewals.At()
-	if t := k.term.Load(); t == nil || !t.Late(k.now()) || k.lost.Load() {
+	renewed := h.renewals.At()
+	if t := h.term.Load(); t == nil || !t.Late(h.now()) || h.lost.Load() {
 		return
 	}
 	select {
-	case <-k.renewals.Reached(renewed + 1):
-	case <-time.After(k.cfg.Lease.Length / 2):
+	case <-h.renewals.Reached(renewed + 1):
+	case <-time.After(h.cfg.Lease.Length / 2):
 	case <-stop:
 	}
 }
 
 // renew puts the head whenever a third of the lease has passed since the last put.
-func (k *Keeper) renew(ctx context.Context) {
+func (h *Holder) renew(ctx context.Context) {
 	select {
-	case <-k.renewals.Reached(1):
+	case <-h.renewals.Reached(1):
 	case <-ctx.Done():
 	}
-	for ctx.Err() == nil && !k.lost.Load() {
-		changed := k.changed.At() // an append may be the first to see that the wall clock has jumped
-		if due := k.term.Load().Due(k.now()); due > 0 {
-			sleep(ctx, due, k.changed.Reached(changed+1))
+	for ctx.Err() == nil && !h.lost.Load() {
+		changed := h.changed.At() // an append may be the first to see that the wall clock has jumped
+		if due := h.term.Load().Due(h.now()); due > 0 {
+			sleep(ctx, due, h.changed.Reached(changed+1))
 			continue
 		}
-		next := time.Now().Add(min(time.Second, k.cfg.Lease.Length/12))
-		if err := k.bucket.Renew(ctx); errors.Is(err, cold.ErrFenced) {
-			k.Lose(err)
+		next := time.Now().Add(min(time.Second, h.cfg.Lease.Length/12))
+		if err := h.bucket.Renew(ctx); errors.Is(err, cold.ErrFenced) {
+			h.Lose(err)
 		} else if err != nil && ctx.Err() == nil {
-			k.update(func(s *Status) { s.Trouble = err })
+			h.update(func(s *Status) { s.Trouble = err })
 		}
 		sleep(ctx, time.Until(next), nil)
 	}
 }
 
 // report notices when the lease runs out, and calls Tell. A slow listener holds up no renewal.
-func (k *Keeper) report(ctx context.Context) {
+func (h *Holder) report(ctx context.Context) {
 	for lapsed := false; ; {
-		changed := k.changed.At()
-		s := k.Status()
-		if k.cfg.Tell != nil && (s.Lapsed != lapsed || s.Lost != nil) {
-			k.cfg.Tell(s)
+		changed := h.changed.At()
+		s := h.Status()
+		if h.cfg.Tell != nil && (s.Lapsed != lapsed || s.Lost != nil) {
+			h.cfg.Tell(s)
 		}
 		if lapsed = s.Lapsed; s.Lost != nil || ctx.Err() != nil {
 			return
 		}
 		if s.Left == 0 {
-			s.Left = k.cfg.Lease.Length
+			s.Left = h.cfg.Lease.Length
 		}
-		sleep(ctx, s.Left, k.changed.Reached(changed+1))
+		sleep(ctx, s.Left, h.changed.Reached(changed+1))
 	}
 }
 
