@@ -112,7 +112,7 @@ func newFollower(front *Store) (*follower, error) {
 	f := &follower{front: front, ended: make(chan struct{}), feed: &streamFeed{tell: front.events.emitStream}}
 	front.follower = f
 	f.candidate = newCandidate(front.dir, &front.opts, front.site, front.events)
-	f.candidate.behind = f.behind
+	f.candidate.follower = f
 	blank, err := mirror(nil, shipped.State{Catalog: catalog.New()}, front.opts, nil)
 	if err == nil {
 		f.life.Store(f.lifeOf(blank))
@@ -132,7 +132,8 @@ func (f *follower) lifeOf(v *View) *Store {
 // start starts the goroutines. It returns when the store leads, or follows and has looked at the bucket, or after
 // followWithin.
 func (f *follower) start(ctx context.Context) error {
-	waits, failed := make(chan struct{}), make(chan error, 1)
+	waits := make(chan struct{})
+	var failed atomic.Pointer[error]
 	signal := sync.OnceFunc(func() { close(waits) })
 	f.front.events.tell(func(e Event) {
 		if e.Kind == EventWaiting {
@@ -141,39 +142,35 @@ func (f *follower) start(ctx context.Context) error {
 	})
 	var living context.Context
 	living, f.cancel = context.WithCancel(context.Background())
-	f.work.Go(func() { f.run(living, failed) })
+	f.work.Go(func() { f.run(living, func(err error) { failed.CompareAndSwap(nil, &err); signal() }) })
 	defer f.public.Store(true)
-	late := time.NewTimer(followWithin)
-	defer late.Stop()
-	for next, looked := (<-chan struct{})(waits), false; ; next, looked = f.looks.Reached(1), true {
+	late, cancel := context.WithTimeout(ctx, followWithin)
+	defer cancel()
+	for _, next := range []<-chan struct{}{waits, f.looks.Reached(1)} {
 		select {
 		case <-next:
-			if !looked {
-				continue
-			}
-		case err := <-failed:
-			return err
-		case <-ctx.Done():
-			return ctxerr.Error(ctx)
 		case <-f.ended:
-		case <-late.C:
+		case <-late.Done():
 		}
-		return nil
 	}
+	if err := failed.Load(); err != nil {
+		return *err
+	}
+	if ctx.Err() != nil {
+		return ctxerr.Error(ctx)
+	}
+	return nil
 }
 
-// run follows the bucket until the store leads or ctx ends. It sends the candidate's first error to failed.
-func (f *follower) run(ctx context.Context, failed chan<- error) {
+// run follows the bucket until the store leads or ctx ends. It calls failed with each error of the candidate.
+func (f *follower) run(ctx context.Context, failed func(error)) {
 	watching, stop := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() { f.watch(watching) })
 	s, err := f.candidate.await(ctx)
 	for ; err != nil && ctx.Err() == nil; s, err = f.candidate.await(ctx) {
 		err = openError(f.front.dir, err)
-		select {
-		case failed <- err:
-		default:
-		}
+		failed(err)
 		f.candidate.say(f.candidate.leader(), err)
 		select {
 		case <-time.After(followAgain):

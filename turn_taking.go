@@ -163,6 +163,10 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 		return err
 	}
 	fsy := fsys.Guard(c.fs, c.lock)
+	if c.follower != nil {
+		c.source.Held = c.follower.life.Load().view.bucket.Held(head)
+		defer func() { c.source.Held = nil }()
+	}
 	r := &restore{newDir: newDir{fs: fsy}, objects: c.opts.Cold, random: c.random, source: c.source}
 	k, err := r.judge(ctx, head) // a bucket that cannot be restored from stays with its owner
 	if err != nil {

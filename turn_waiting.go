@@ -19,11 +19,11 @@ import (
 // candidate is a machine that waits for its turn. It watches the head of the bucket, and opens the store when the rules
 // of package lease allow that. Any goroutine may call turn and take; the other methods are for one at a time.
 type candidate struct {
-	site   // held by the caller, and then by the store that await returns
-	dir    string
-	opts   *Options
-	events *eventFeed
-	behind func() time.Duration // for the leader's list of followers; may be nil
+	site     // held by the caller, and then by the store that await returns
+	dir      string
+	opts     *Options
+	events   *eventFeed
+	follower *follower // nil in Open
 
 	bucket    *cold.Bucket // only looks
 	source    *shipped.Source
@@ -257,8 +257,8 @@ var errNoLease = fmt.Errorf("%w: its owner has no lease, so nothing takes over b
 // announce makes this machine known to the leader. It reports the first failure in a row.
 func (c *candidate) announce(ctx context.Context) {
 	var behind time.Duration
-	if c.behind != nil {
-		behind = c.behind()
+	if c.follower != nil {
+		behind = c.follower.behind()
 	}
 	err := c.announcer.Announce(ctx, behind, c.turn().Problem)
 	if err != nil && !c.unheard && ctx.Err() == nil {

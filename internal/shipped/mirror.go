@@ -11,6 +11,7 @@ import (
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/tail"
 	"github.com/aof2/aof/internal/tier/cold"
 )
 
@@ -58,7 +59,7 @@ type Mirror struct {
 	ledger  *ledger.Ledger
 	journal *journal.Journal
 	tier    *cold.Tier
-	stuck   atomic.Pointer[PieceError]
+	held    atomic.Pointer[held]
 
 	turn  chan struct{} // holds a token while source and the fields below are used
 	state State         // its catalog is never changed
@@ -70,12 +71,27 @@ type Mirror struct {
 func NewMirror(s *Source, first State, l *ledger.Ledger, j *journal.Journal, t *cold.Tier) *Mirror {
 	m := &Mirror{source: s, ledger: l, journal: j, tier: t, turn: make(chan struct{}, 1), state: first}
 	m.chain.Chain = first.Head.Chain
+	m.held.Store(&held{})
 	m.show(draw(first, &m.chain))
 	return m
 }
 
-// Stuck returns a *PieceError if the mirror ends before the tail does, or nil.
-func (m *Mirror) Stuck() *PieceError { return m.stuck.Load() }
+// held is the chain that a mirror shows, for other goroutines.
+type held struct {
+	chain
+	taker [16]byte // of the head that has confirmed the pieces
+}
+
+// Stuck says why the mirror ends before the tail does, or returns nil.
+func (m *Mirror) Stuck() *PieceError { return m.held.Load().stuck }
+
+// Held returns the pieces in memory if the life that wrote h has confirmed them.
+func (m *Mirror) Held(h *cold.Head) []*tail.Piece {
+	if held := m.held.Load(); held.taker == h.Taker {
+		return held.pieces
+	}
+	return nil
+}
 
 // mostRounds is how often one Refresh reads the tail if the head names other pieces each time.
 const mostRounds = 3
@@ -98,7 +114,7 @@ func (m *Mirror) Refresh(ctx context.Context, list bool) (moved bool, err error)
 		if moved = moved || changed; err != nil {
 			return moved, err
 		}
-		m.stuck.Store(m.chain.stuck)
+		m.held.Store(&held{m.chain, m.state.Head.Taker})
 		if m.chain.Claim == read.Claim && m.chain.next() <= read.next() && m.chain.stuck == read.stuck &&
 			(m.chain.End == read.End || m.chain.next() == m.chain.End) {
 			break
@@ -189,4 +205,5 @@ func (m *Mirror) Close() {
 	defer func() { <-m.turn }()
 	m.shown.drop()
 	m.chain = chain{}
+	m.held.Store(&held{})
 }

@@ -20,6 +20,8 @@ type Source struct {
 	Incomplete bool
 	// Hasty makes each request only twice. It is for a caller that asks again soon.
 	Hasty bool
+	// Held is pieces of the tail that need not be read again: see Mirror.Held.
+	Held []*tail.Piece
 
 	objects object.Store
 	bucket  *cold.Bucket
@@ -49,7 +51,9 @@ func (s *Source) Patiently(ctx context.Context, do func() error) error {
 }
 
 // Tail returns the reader of the bucket's tail.
-func (s *Source) Tail() tail.Bucket { return tail.Bucket{Objects: s.objects, Patiently: s.Patiently} }
+func (s *Source) Tail() tail.Bucket {
+	return tail.Bucket{Objects: s.objects, Patiently: s.Patiently, Held: s.Held}
+}
 
 // Look reads the head.
 func (s *Source) Look(ctx context.Context) (head cold.Head, err error) {

@@ -20,6 +20,7 @@ const (
 type Bucket struct {
 	Objects   object.Store
 	Patiently func(ctx context.Context, do func() error) error // repeats a request that got no answer
+	Held      []*Piece                                         // consecutive pieces that Get returns without a request
 }
 
 // AbsentError says that a piece has no object, or an empty one. Either the chain ends there, or the owner has deleted
@@ -30,6 +31,9 @@ func (e *AbsentError) Error() string { return e.Key + " is not in the bucket" }
 
 // Get returns one verified piece. The errors to tell apart are *AbsentError, cold.ErrDamaged and cold.ErrVersion.
 func (b Bucket) Get(ctx context.Context, claim, name uint64) (p *Piece, err error) {
+	if len(b.Held) > 0 && b.Held[0].Claim == claim && name-b.Held[0].Name < uint64(len(b.Held)) {
+		return b.Held[name-b.Held[0].Name], nil
+	}
 	key := cold.TailObject(claim, name).Key()
 	for range 2 { // a bit may have flipped in transit
 		var raw []byte
