@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -108,14 +109,19 @@ type rhythm struct {
 func newRhythm(u *uploads) *rhythm {
 	s := u.store
 	r := &rhythm{uploads: u, every: s.opts.UploadEvery, placed: s.journal.Order.Placed()}
+	catchesUp := true // the records of earlier lives are uploaded without a change in this one
 	switch r.every {
-	case Forever, 0:
-		r.every = 0
-	case -1: // opening alone sends nothing, and a copy of the store leaves the bucket to the original
+	case Forever:
+		r.every, catchesUp = 0, false
+	case 0: // opening alone does not change the format of a store, and a copy leaves the bucket to the original
 		r.every, r.unsure, r.began = promptEvery, true, time.Now()
-		s.ledger.Read(func(c *catalog.Catalog) { r.known = c.Changed() })
+		s.ledger.Read(func(c *catalog.Catalog) {
+			last, _ := c.LifeAt(math.MaxUint64) // only this version knows lives
+			r.known, catchesUp = c.Changed(), last.First != 0
+		})
+		catchesUp = catchesUp && !u.mover.Bucket.Home.Elsewhere()
 	}
-	r.behind = r.every > 0 && !(r.unsure && u.mover.Bucket.Home.Elsewhere()) && s.Stats().OnlyHere.Records > 0
+	r.behind = catchesUp && s.Stats().OnlyHere.Records > 0
 	return r
 }
 

@@ -59,6 +59,7 @@ type app struct {
 	lockWait  time.Duration       // how long the verb waits for a store that another program has, or for a server that does not answer
 
 	uploadEvery time.Duration // of aof serve
+	lasts       bool          // the verb may have the store open for long, so records are uploaded as they come
 
 	// Of a verb that runs where the store is open, for somebody who typed it elsewhere.
 	open    *aof.Store
@@ -292,7 +293,9 @@ func (a *app) withOwn(ctx context.Context, create bool, use func(*aof.Store) err
 	err = withBucket(ctx, cold, func(bucket object.Store) error {
 		o, watch := e.Given.Options, &storeWatch{told: a.told}
 		o.Cold, o.NewBucket, o.OnEvent, o.RetentionManual, o.Logger = bucket, a.newBucket, watch.event, !a.retains, a.log
-		o.UploadEvery = a.uploadEvery
+		if o.UploadEvery = a.uploadEvery; !a.lasts {
+			o.UploadEvery = aof.Forever
+		}
 		var s *aof.Store
 		err := a.patiently(ctx, func() (err error) {
 			isNew = create && errors.Is(checkDir(a.dir, false), aof.ErrNotFound)

@@ -106,6 +106,8 @@ func (a *app) appendCommand() *cobra.Command {
 				const do = "leave out --ack, and give the server upload_every"
 				return usagef(do, "--ack bucket waits at the end of the input, and --follow has none")
 			}
+			_, isFile := a.in.(*os.File)
+			a.lasts = follow || len(args) == 1 && isFile
 			// a.open is set in a server that runs this command for a client. There, --follow comes from a follower of
 			// an earlier version, and means that the input is one batch.
 			if follow && a.open == nil {

@@ -81,12 +81,12 @@ func (a *app) serve(ctx context.Context) error {
 	if (o.Cert == "") != (o.Key == "") {
 		return usagef("give both: --tls-cert FILE --tls-key FILE", "a certificate and its key belong together, and one of them is missing")
 	}
-	if o.UploadEvery > 0 && (e.Given.Bucket == "" || e.Given.HotOnly) {
+	if o.UploadEvery > 0 && o.UploadEvery != aof.Forever && (e.Given.Bucket == "" || e.Given.HotOnly) {
 		return usagef("name the bucket with --cold URL or AOF_COLD, and leave out hot_only", "upload_every is %s, and there is no bucket that packs are uploaded to", o.UploadEvery)
 	}
 	log := newLogger(a.err, o.LogLevel)
 	a.lockWait = o.LockWait
-	if o.UploadEvery > 0 {
+	if a.lasts = true; o.UploadEvery > 0 {
 		a.uploadEvery = max(o.UploadEvery, time.Millisecond)
 	}
 	so := serve.Options{

@@ -18,8 +18,9 @@ import (
 // SmallFile is the HotFileSize of Small. A few dozen records fill such a file.
 const SmallFile = 32 << 10
 
-// Small returns options with which files are rolled, sealed and recycled after a few dozen records.
-func Small() *aof.Options { return &aof.Options{HotFileSize: SmallFile} }
+// Small returns options with which files are rolled, sealed and recycled after a few dozen records. A bucket
+// gets records when their file is full or the test asks, and not when a timer says.
+func Small() *aof.Options { return &aof.Options{HotFileSize: SmallFile, UploadEvery: aof.Forever} }
 
 // Memory returns an open store on a new disk in memory.
 func Memory(tb testing.TB, o *aof.Options) *aof.Store {

@@ -152,6 +152,23 @@ func (f untilOf) text(o *Values) string {
 
 func (f untilOf) number(o *Values) float64 { return f(o).Seconds() }
 
+// rhythmOf is a duration, or none for never.
+type rhythmOf struct{ durationOf }
+
+func (f rhythmOf) set(o *Values, text string) error {
+	if *f.durationOf(o) = aof.Forever; text == human.None {
+		return nil
+	}
+	return f.durationOf.set(o, text)
+}
+
+func (f rhythmOf) text(o *Values) string {
+	if *f.durationOf(o) == aof.Forever {
+		return human.None
+	}
+	return f.durationOf.text(o)
+}
+
 // keptOf is a number of bytes that a stream keeps, or none for no limit.
 type keptOf func(*Values) *int64
 

@@ -181,9 +181,9 @@ var All = []*Setting{
 	},
 	{
 		Key: "upload_every", OfServer: true,
-		Help: "how often the bucket gets what is new, such as 5m. Without it, records get there when their " +
-			"journal file is full",
-		value: durationOf(func(o *Values) *time.Duration { return &o.Server.UploadEvery }),
+		Help: "how often the bucket gets what is new, such as 5m; none waits until a journal file is full. " +
+			"The default is 1s, and none in a bucket that an earlier version began",
+		value: rhythmOf{func(o *Values) *time.Duration { return &o.Server.UploadEvery }},
 	},
 	{
 		Key: "drain", OfServer: true,

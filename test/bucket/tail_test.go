@@ -319,3 +319,33 @@ func TestForgetClearsTheTailOfPutsThatLandLater(t *testing.T) {
 		})
 	}
 }
+
+func TestANewBucketHasEachRecordASecondLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket := objecttest.NewMemory()
+		d, s, st := kit.Active(t, &aof.Options{Cold: bucket})
+		for seq := range aof.Seq(4) {
+			kit.Fill(t, st, 1, 100)
+			if kit.PassTime(1100 * time.Millisecond); restorable(t, bucket) != seq+1 {
+				t.Fatalf("the bucket ends with %d, want %d", restorable(t, bucket), seq+1)
+			}
+		}
+		kit.PassTime(time.Hour)
+		requests := bucket.Requests()
+		kit.PassTime(24 * time.Hour)
+		expectRequests(t, bucket, requests)
+
+		kit.Fill(t, st, 1, 100)
+		synctest.Wait()
+		kit.Fill(t, st, 1, 100)
+		s, _ = kit.Reopen(t, d, s, &aof.Options{Cold: bucket})
+		if kit.PassTime(1100 * time.Millisecond); restorable(t, bucket) != 6 {
+			t.Errorf("the next life leaves the bucket at %d", restorable(t, bucket))
+		}
+		kit.PassTime(time.Hour)
+		requests = bucket.Requests()
+		kit.Reopen(t, d, s, &aof.Options{Cold: bucket})
+		kit.PassTime(time.Hour)
+		expectRequests(t, bucket, requests)
+	})
+}

@@ -2,6 +2,7 @@ package released
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -41,5 +42,37 @@ func TestUploadEveryUploadsWhatAReleaseHasLeftOnTheDisk(t *testing.T) {
 	}
 	if tried == 0 {
 		t.Error("no release has left a store with a bucket")
+	}
+}
+
+// Without UploadEvery, opening a released store changes nothing, and its bucket keeps its rhythm.
+func TestABucketOfAReleaseGetsNoTailByItself(t *testing.T) {
+	all, _ := filepath.Glob("testdata/*/*.json")
+	for _, path := range all {
+		path = strings.TrimSuffix(path, ".json")
+		t.Run(path, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, disk, bucket := load(t, path)
+				if disk.ExpectDamage(); !f.Options.Bucket || f.Restoring {
+					return
+				}
+				<-time.After(time.Until(f.Written) + time.Hour)
+				_, begun := bucket.Data("owner")
+				s := disk.Open(f.Options.with(bucket))
+				<-time.After(time.Minute)
+				if n := bucket.Requests().Total(); n > 0 {
+					t.Errorf("opening has sent %d requests", n)
+				}
+				st, err := s.OpenStream(ctx, "later", nil)
+				for i := 0; err == nil && i < 3; i++ {
+					_, err = st.Append(ctx, []byte("record"))
+					<-time.After(time.Minute)
+				}
+				tail := slices.ContainsFunc(bucket.Keys(), func(key string) bool { return strings.HasPrefix(key, "tail/") })
+				if begun && tail {
+					t.Errorf("the bucket has %v", bucket.Keys())
+				}
+			})
+		})
 	}
 }
