@@ -29,7 +29,7 @@ func newBucketOwner(t *testing.T) *bucketOwner {
 	bucket, err := location.Open(t.Context(), o.url)
 	o.must(err)
 	t.Cleanup(func() { o.must(bucket.Close()) })
-	o.store = aoftest.Memory(t, &aof.Options{HotFileSize: 256 << 10, Cold: bucket})
+	o.store = aoftest.Memory(t, &aof.Options{HotFileSize: 256 << 10, Cold: bucket, UploadEvery: aof.Forever})
 	return o
 }
 

@@ -17,7 +17,7 @@ import (
 
 // coldOptions are those of stores whose packs do not all fit on the disk.
 func coldOptions(bucket object.Store) *aof.Options {
-	return &aof.Options{HotFileSize: aof.MinHotFileSize, HotBudget: warmBudget, WarmBudget: 128 << 10, WhenFull: aof.WaitWhenFull, Cold: bucket}
+	return &aof.Options{HotFileSize: aof.MinHotFileSize, HotBudget: warmBudget, WarmBudget: 128 << 10, WhenFull: aof.WaitWhenFull, Cold: bucket, UploadEvery: aof.Forever}
 }
 
 // coldFlags are coldOptions for the command.

@@ -101,7 +101,7 @@ func TestVerbsAreTheSameBesideAProgram(t *testing.T) {
 func TestAnUploadBesideAProgramWithEventsOfItsOwn(t *testing.T) {
 	c, bucket := newCLI(t), objecttest.NewMemory()
 	var heard atomic.Int64
-	c.embed(&aof.Options{Cold: bucket, OnEvent: func(e aof.Event) {
+	c.embed(&aof.Options{Cold: bucket, UploadEvery: aof.Forever, OnEvent: func(e aof.Event) {
 		if e.Kind == aof.EventUploaded {
 			heard.Add(1)
 		}
@@ -163,11 +163,11 @@ func TestAVerbSaysWhatTheServerCannotChange(t *testing.T) {
 func TestARunningProgramTakesANewBucket(t *testing.T) {
 	c := newCLI(t)
 	former, next := "file://"+t.TempDir(), "file://"+t.TempDir()
-	s := c.serve("--cold", former)
+	s := c.serve("--cold", former, "--upload-every", "none")
 	c.okPipe("a", "append", "orders")
 	c.ok("upload")
 	s.stop()
-	c.serve("--cold", next)
+	c.serve("--cold", next, "--upload-every", "none")
 	c.okPipe("b", "append", "orders")
 	c.fails(exitUnavailable, []string{"has no head", "`aof upload --adopt`"}, "upload")
 	c.fails(exitUsage, []string{"a running program keeps its bucket", "`aof upload --adopt`"}, "upload", "--new-bucket")

@@ -17,7 +17,7 @@ func TestAProgramKeepsPacksWhoseObjectsWereMissed(t *testing.T) {
 	bucket, err := object.OpenDirectory(dir)
 	c.must(err)
 	t.Cleanup(func() { c.must(bucket.Close()) })
-	store := c.embed(&aof.Options{Cold: bucket})
+	store := c.embed(&aof.Options{Cold: bucket, UploadEvery: aof.Forever})
 	for i := range 2 {
 		appendTo(t, store, "orders", fmt.Sprint(i))
 		c.ok("upload")

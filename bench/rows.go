@@ -15,6 +15,7 @@ type family struct {
 // families are the rows in the order of the table of bars, the reference loops before the other logs.
 var families = []family{
 	{"FIRST", firstAlone},
+	{"TAIL", tailed},
 	{peersRow, firstBesidePeers},
 	{peersRow, readBesidePeers},
 	{peersRow, openedBesidePeers},

@@ -87,6 +87,7 @@ func openCold(dir string, w work, hotFile int64, opts aof.Options) (_ *oursCold,
 		return nil, err
 	}
 	opts.Cold, c.home = c.bucket, home
+	opts = uploadEvery(opts, aof.Forever)
 	if c.store, err = aof.Open(ctx, home, &opts); err != nil {
 		return nil, err
 	}
@@ -101,7 +102,8 @@ func openCold(dir string, w work, hotFile int64, opts aof.Options) (_ *oursCold,
 }
 
 func (c *oursCold) lay(ctx context.Context, dir string, w work, hotFile int64) (err error) {
-	s, err := aof.Open(ctx, dir, &aof.Options{HotFileSize: hotFile, Cold: c.bucket})
+	o := uploadEvery(aof.Options{HotFileSize: hotFile, Cold: c.bucket}, aof.Forever)
+	s, err := aof.Open(ctx, dir, &o)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 func storeOptions(hotFileSize int64, bucket object.Store) *aof.Options {
 	const files, besides = 8, 640 << 10
 	o := &aof.Options{HotFileSize: hotFileSize, HotBudget: files*hotFileSize + min(besides, 16*hotFileSize), Cold: bucket}
+	o.UploadEvery = aof.Forever // the demo shows packs going to the bucket
 	if bucket != nil {
 		o.WarmBudget = 5*hotFileSize/2 + 64<<10
 	}

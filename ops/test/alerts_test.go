@@ -49,7 +49,7 @@ var incidents = []struct {
 		s.dead = true
 		s.pass(time.Minute)
 		s.dead = false
-		s.open(aof.Options{Cold: s.bucket})
+		s.open(aof.Options{Cold: s.bucket, UploadEvery: aof.Forever})
 		s.work(time.Hour)
 	}},
 	{name: "the program has ended", fires: []string{"AofDown"}, happens: func(s *scene) {
@@ -213,7 +213,7 @@ func TestAlerts(t *testing.T) {
 				o := in.options
 				if in.bucket {
 					s.bucket = objecttest.NewMemory()
-					o.Cold = s.bucket
+					o.Cold, o.UploadEvery = s.bucket, aof.Forever
 				}
 				s.open(o)
 				s.work(30 * time.Minute)

@@ -85,7 +85,10 @@ func trimALittle(t *testing.T, s *aof.Store) {
 
 func TestCuttingWaitsForABurstUntilItMayNot(t *testing.T) {
 	const small, fast = 256 << 10, 32 << 10 // 3 MiB a second
-	bucket := func(o aof.Options) aof.Options { o.HotFileSize, o.Cold = small, objecttest.NewMemory(); return o }
+	bucket := func(o aof.Options) aof.Options {
+		o.HotFileSize, o.Cold, o.UploadEvery = small, objecttest.NewMemory(), aof.Forever
+		return o
+	}
 	for name, row := range map[string]burstRow{
 		"appends are not fast":    {o: aof.Options{HotFileSize: 64 << 10}, bytes: 10 << 10, ends: 250 * time.Millisecond},
 		"ten seconds":             {o: aof.Options{HotFileSize: small}, bytes: fast, ends: 10 * time.Second},

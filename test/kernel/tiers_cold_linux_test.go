@@ -41,6 +41,7 @@ func TestThreeTiersLiveWithinTheirBudgets(t *testing.T) {
 	told := make(chan struct{}, 1)
 	o := &aof.Options{
 		HotFileSize: 256 << 10, HotBudget: coldHot, WarmBudget: coldWarm, Cold: bucket, WhenFull: aof.WaitWhenFull,
+		UploadEvery: aof.Forever,
 		OnEvent: func(e aof.Event) {
 			c.event(e)
 			select {
@@ -164,7 +165,7 @@ func (c *tierChurn) restored(bucket object.Store, dir string) {
 	if err != nil || told.Unknown > 0 || len(told.Missing) > 0 {
 		c.t.Fatalf("%+v, %v", told, err)
 	}
-	s, err := aof.Open(c.t.Context(), dir, &aof.Options{Cold: bucket})
+	s, err := aof.Open(c.t.Context(), dir, &aof.Options{Cold: bucket, UploadEvery: aof.Forever})
 	if err != nil {
 		c.t.Fatal(err)
 	}

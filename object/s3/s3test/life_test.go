@@ -61,6 +61,7 @@ type life struct {
 func options(bucket object.Store) *aof.Options {
 	o := aoftest.Small()
 	o.HotBudget, o.WarmBudget, o.Cold = hotBudget, warmBudget, bucket
+	o.UploadEvery = aof.Forever
 	return o
 }
 
