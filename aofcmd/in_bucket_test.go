@@ -23,7 +23,7 @@ func TestAppendAndCatKeepToTheBucket(t *testing.T) {
 		with := func(args ...string) []string { return append(args, cold...) }
 		c.wantText(c.okPipe("1\n2\n", with("append", "s", "--ack", "Bucket")...), "2 records are durable and in the bucket")
 		if served {
-			c.serve(cold...)
+			c.serve(with("--upload-every", "none")...)
 			cold = nil
 		}
 		c.okPipe("3\n", with("append", "s")...)
@@ -104,7 +104,7 @@ func TestAnAppendIsNotAcknowledgedByARestoredServer(t *testing.T) {
 	c := newCLI(t)
 	bucket := fileURL(t.TempDir())
 	c.okPipe("1\n", "append", "orders", "--ack", "bucket", "--cold", bucket)
-	s := c.serve("--listen", "none", "--cold", bucket)
+	s := c.serve("--listen", "none", "--cold", bucket, "--upload-every", "none")
 	writer := c.start("append", "orders", "--ack", "bucket")
 	_, err := io.WriteString(writer.stdin, "lost\n")
 	c.must(err)
