@@ -30,8 +30,8 @@ func (m *machine) later(text string) <-chan error {
 func (m *machine) blocked(st *aof.Stream) {
 	m.w.Helper()
 	_, err := st.TryAppend([]byte("blocked"))
-	kit.Blocked(m.w, err, aof.BlockLease)
-	kit.Blocked(m.w, m.store.Writable(), aof.BlockLease)
+	_ = kit.Blocked(m.w, err, aof.BlockLease)
+	_ = kit.Blocked(m.w, m.store.Writable(), aof.BlockLease)
 	if turn := m.store.Turn(); !turn.Lapsed || !turn.Leads || turn.Left != 0 {
 		m.w.Fatalf("%+v", turn)
 	}
