@@ -101,10 +101,12 @@ func (m *machine) readAll() map[string]*reading {
 	for name, o := range map[string]aof.ReaderOptions{
 		"": {}, "undurable": {Undurable: true}, "in bucket": {InBucket: true},
 	} {
-		r := kit.Reader(m.w.T, kit.Stream(m.w, m.store, "s"), o)
+		r, err := kit.Stream(m.w, m.store, "s").Reader(o)
+		kit.Expect(m.w, "reader", err, nil)
 		start("s "+name, func() (string, aof.Record, error) { rec, err := r.Next(kit.Ctx); return "s", rec, err })
 	}
-	r := kit.Reader(m.w.T, kit.Stream(m.w, m.store, "s"), aof.ReaderOptions{})
+	r, err := kit.Stream(m.w, m.store, "s").Reader(aof.ReaderOptions{})
+	kit.Expect(m.w, "reader", err, nil)
 	start("s try", func() (string, aof.Record, error) { rec, err := r.TryNext(); return "s", rec, err })
 	for name, o := range map[string]aof.StoreReaderOptions{
 		"all": {}, "all in bucket": {InBucket: true}, "s only": {Prefix: "s"},
