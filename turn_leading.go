@@ -162,39 +162,23 @@ func (l *leading) turn() Turn {
 	return t
 }
 
-// drain refuses further appends, and uploads the accepted ones. It prefers packs, because the next leader need not read
-// them before it begins. If they take too long, the tail will do.
+// drain refuses further appends, and uploads the accepted ones. The tail takes them in one put, and a follower has the
+// rest of it already. Packs could take seconds, in which no machine takes appends.
 func (l *leading) drain() {
 	if l == nil || l.holder.Status().Lost != nil {
 		return
 	}
-	s, u := l.store, l.store.uploads
+	s := l.store
 	s.journal.RefuseCallers()
-	u.ask() // so that the last records do not wait for the packs
 	ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
 	defer cancel()
-	half, cancel := context.WithTimeout(ctx, s.opts.CloseTimeout/2)
-	defer cancel()
-	passed, err := u.all(half)
-	if err != nil && l.flush(ctx) {
-		passed, err = nil, nil
+	if l.drains, l.lacking = true, translate(s.journal.WaitAccepted(ctx)); l.lacking != nil {
+		return
 	}
-	l.drains, l.lacking = true, errors.Join(append(passed, err)...)
-}
-
-// flush asks for one more upload, and reports whether the bucket has everything after it.
-func (l *leading) flush(ctx context.Context) bool {
-	u := l.store.uploads
-	if l.store.journal.WaitAccepted(ctx) != nil {
-		return false
+	if err := s.uploads.mover.Flush(ctx); err != nil {
+		passed, err := s.uploads.all(ctx)
+		l.lacking = errors.Join(append(passed, err)...)
 	}
-	no := u.ask()
-	select {
-	case <-u.done.Reached(no):
-	case <-ctx.Done():
-	}
-	last := u.ended.Load()
-	return last.no >= no && last.err == nil && len(last.passed) == 0
 }
 
 // closing ends the waits for the lease, which would keep the store's goroutines from ending.
