@@ -81,6 +81,7 @@ func (c *call) fill(b *buffer, from io.Reader, limit int64) error {
 		case int64(len(b.data)) > limit:
 			return c.tooLong()
 		case errors.Is(err, io.EOF):
+			c.pacer.moved(inputWeight * len(b.data))
 			return nil
 		case err != nil:
 			return c.cutOff(err)

@@ -30,6 +30,7 @@ type call struct {
 	failed  error // what the last line of an answer says that had begun well
 
 	bodies, answers holding // given back when the request ends
+	pacer           pacer
 }
 
 // prepare finds out what is asked for, by whom, and whether that one may.
@@ -173,6 +174,7 @@ type delivery struct {
 func (d delivery) Write(b []byte) (n int, err error) {
 	for err == nil && n < len(b) {
 		var wrote int
+		d.c.pacer.moved(min(len(b)-n, d.piece))
 		d.c.writeBy(time.Now().Add(quiet))
 		wrote, err = d.c.w.Write(b[n:min(len(b), n+d.piece)])
 		n += wrote

@@ -215,6 +215,7 @@ const viewBytes = 8 << 20
 // runCounted runs the command of a caller, and counts its memory.
 func (c *call) runCounted(ctx context.Context, cmd *Command) (code int) {
 	defer c.h.memory.release(c) // before whoever asked knows of the end, and asks for more
+	c.pacer.pace(cmd)
 	cmd.Hold = func(bytes int64) error { return c.bodies.await(ctx, bytes) }
 	if len(cmd.Args) == 0 || cmd.Args[0] != "append" && cmd.Args[0] != "cat" {
 		if err := c.answers.await(ctx, min(viewBytes, c.h.memory.whole/8)); err != nil {

@@ -11,6 +11,7 @@ import (
 type share struct {
 	name string
 	turn [uses]chan struct{} // full while a request looks for memory
+	gate chan struct{}       // full while a busy request lets others run: see pacer
 
 	// Under the mutex of the allowance:
 	requests int
@@ -51,6 +52,7 @@ func (a *allowance) enter(c *call, weight int, limited bool) error {
 	s := a.shares[c.caller.Name]
 	if s == nil {
 		s = &share{name: c.caller.Name, turn: [uses]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
+		s.gate = make(chan struct{}, 1)
 		a.shares[s.name] = s
 	} else if limited && s.requests+weight > a.requests {
 		p := problem("busy", "%q has %d requests at the same time, and others need some too", s.name, s.requests)
@@ -88,5 +90,9 @@ func (c *call) shared() error {
 		return err
 	}
 	defer c.h.memory.leave(c, weight)
+	c.pacer.of, c.pacer.ended = &c.answers, c.r.Context().Done()
+	if c.r.Method == http.MethodGet && !c.route.open { // the work for an answer comes before its bytes
+		c.pacer.moved(paceBytes)
+	}
 	return c.serve()
 }
