@@ -54,7 +54,7 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 		m.Retry() // a missing object is uploaded again
 		s.journal.FilesMayBeFree()
 	}
-	rep.Damage = append(rep.Damage, s.view.tailDamage()...)
+	s.view.reportTail(rep, o.Streams)
 	return rep, nil
 }
 

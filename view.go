@@ -219,7 +219,12 @@ func (v *View) Reader(name string, o ReaderOptions) (*Reader, error) {
 }
 
 // Files lists the hot files, oldest first.
-func (v *View) Files() []FileInfo { return describeFiles(v.loaded.journal, v.loaded.ledger) }
+func (v *View) Files() []FileInfo {
+	if v.bucket != nil {
+		return v.tailFiles()
+	}
+	return describeFiles(v.loaded.journal, v.loaded.ledger)
+}
 
 // Packs lists the packs, oldest first.
 func (v *View) Packs() []PackInfo { return describePacks(v.loaded.ledger) }
@@ -247,7 +252,7 @@ func (v *View) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 	for _, d := range rep.Damage {
 		v.events.damage(KnownDamage{Damage: d}, v.events.emit)
 	}
-	rep.Damage = append(rep.Damage, v.tailDamage()...)
+	v.reportTail(rep, o.Streams)
 	return rep, nil
 }
 

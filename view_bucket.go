@@ -1,10 +1,12 @@
 package aof
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ctxerr"
@@ -29,9 +31,9 @@ import (
 // record was removed, and ErrDiverged if another copy of the store has taken the bucket with other records. An object
 // that is missing although the bucket should have it is ErrCorrupt.
 //
-// The view has no hot files and no running program, and Verify always reads the objects. Backup, BackupArchive,
-// CheckJournal and PlanForget need a directory, and return ErrInvalid. Of the options, FS and Cold are not used. The
-// caller closes the bucket after the view.
+// Of hot files, the view has only the parts in the tail. It has no running program, and Verify always reads the
+// objects. Backup, BackupArchive, CheckJournal and PlanForget need a directory, and return ErrInvalid. Of the options,
+// FS and Cold are not used. The caller closes the bucket after the view.
 //
 // The errors to act on are ErrNotFound (nothing was ever uploaded there), ErrUnavailable, ErrVersion and ErrCorrupt.
 func InspectBucket(ctx context.Context, bucket object.Store, opts *Options) (*View, error) {
@@ -182,15 +184,47 @@ func (v *View) closeBucket() error {
 	return err
 }
 
-// tailDamage returns the object of the tail that does not verify, if the view has met one.
-func (v *View) tailDamage() []Damage {
+// tailFiles describes the parts of hot files that the view of a bucket holds in memory, oldest first.
+func (v *View) tailFiles() (files []FileInfo) {
+	var names []catalog.Named
+	v.loaded.ledger.Read(func(c *catalog.Catalog) { names = c.Names() })
+	for _, n := range names {
+		l := v.loaded.journal.Lane(n.Ordinal)
+		if l == nil {
+			continue
+		}
+		for _, r := range l.Runs() {
+			i, known := slices.BinarySearchFunc(files, r.File.ID, func(f FileInfo, id uint64) int {
+				return cmp.Compare(f.ID, id)
+			})
+			if f := r.File; !known {
+				info := FileInfo{ID: f.ID, Path: f.Name(), State: FileOpen, Bytes: f.End(), DataBytes: f.End()}
+				files = slices.Insert(files, i, info)
+			}
+			run := RunInfo{Stream: n.Name, ID: n.Ordinal, First: Seq(r.First), Last: Seq(r.Last), Bytes: r.Bytes}
+			files[i].Runs = append(files[i].Runs, run)
+		}
+	}
+	return files
+}
+
+// reportTail adds the tail to a report about the streams, or about all if none are named. The tail was verified when
+// it was read. v may be nil, or the view of a directory.
+func (v *View) reportTail(rep *Report, streams []string) {
 	if v == nil || v.bucket == nil {
-		return nil
+		return
+	}
+	for _, f := range v.tailFiles() {
+		rep.Files++
+		for _, r := range f.Runs {
+			if len(streams) == 0 || slices.Contains(streams, r.Stream) {
+				rep.Records, rep.Bytes = rep.Records+uint64(r.Last+1-r.First), rep.Bytes+r.Bytes
+			}
+		}
 	}
 	if stuck := v.bucket.Stuck(); stuck != nil && errors.Is(stuck, cold.ErrDamaged) {
-		return []Damage{{File: stuck.Key, Problem: stuck.Err.Error()}}
+		rep.Damage = append(rep.Damage, Damage{File: stuck.Key, Problem: stuck.Err.Error()})
 	}
-	return nil
 }
 
 // needsDir refuses something that cannot be made from a bucket.

@@ -27,8 +27,11 @@ var waitForTurn = []string{
 // argument returns a valid argument of a type, for a store with records in the stream "s".
 func argument(ctx context.Context, t *testing.T, of reflect.Type) reflect.Value {
 	for _, v := range []any{
-		ctx, "s", aof.Seq(1), [][]byte{[]byte("x")}, kit.Batch(aof.AckBucket, []byte("x")), io.Discard,
-		aof.ReaderOptions{ToNewest: true}, aof.StoreReaderOptions{ToNewest: true}, func(aof.Event) {},
+		ctx, "s", aof.Seq(1), kit.Batch(aof.AckBucket, []byte("x")), io.Discard,
+		[][]byte{[]byte("x")},
+		aof.ReaderOptions{ToNewest: true},
+		aof.StoreReaderOptions{ToNewest: true},
+		func(aof.Event) {},
 		func(string, uint32) bool { return false },
 	} {
 		if reflect.TypeOf(v).AssignableTo(of) {

@@ -61,9 +61,12 @@ func TestAViewEndsBeforeABadPieceUntilPacksCome(t *testing.T) {
 				w.bucket.Tamper(bad, spoil)
 				v := viewOf(w, w.bucket)
 				shows(w, v, 10)
-				report, err := v.Verify(kit.Ctx, aof.VerifyOptions{})
+				report, err := v.Verify(kit.Ctx, aof.VerifyOptions{Streams: []string{}})
 				if err != nil || len(report.Damage) != 1 || report.Damage[0].File != bad || len(v.Recovery().Notes) != 1 {
 					w.Errorf("got %+v, %v, and the notes %q", report, err, v.Recovery().Notes)
+				}
+				if files := v.Files(); report.Records != 20 || len(files) != 1 || files[0].Runs[0].First != 6 {
+					w.Errorf("%d records were verified, and the files are %+v", report.Records, files)
 				}
 				kit.Expect(w, "upload", a.store.Upload(kit.Ctx), nil)
 				a.fill(1)
