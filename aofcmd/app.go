@@ -60,6 +60,7 @@ type app struct {
 
 	uploadEvery time.Duration // of aof serve
 	lasts       bool          // the verb may have the store open for long, so records are uploaded as they come
+	pair        pairing
 
 	// Of a verb that runs where the store is open, for somebody who typed it elsewhere.
 	open    *aof.Store
@@ -113,6 +114,7 @@ the bucket to which packs of older records are uploaded.
 
 With --server URL, or AOF_SERVER, the store is the one that an aof serve on another machine
 has open. The secret of a token for it is in AOF_TOKEN, or in the file that --token-file names.
+For a pair, name both machines: --server URL,URL.
 
 With --bucket URL, the verbs cat, ls, info, segments and verify read the records that a
 store has uploaded there, on any machine and while the store goes on. They need no
@@ -183,7 +185,7 @@ func (a *app) rootCommand() *cobra.Command {
 		a.lsCommand(), a.infoCommand(), a.topCommand(), a.segmentsCommand(), a.verifyCommand(), a.journalCommand(),
 		a.sealCommand(), a.trimCommand(), a.retentionCommand(), a.rmCommand(), a.forgetCommand(),
 		a.uploadCommand(), a.hydrateCommand(), a.evictCommand(), a.backupCommand(), a.mendCommand(), a.restoreCommand(), a.probeCommand(),
-		a.serveCommand(), keptCommand(a), a.tokenCommand(),
+		a.serveCommand(), takeCommand(a), keptCommand(a), a.tokenCommand(),
 		a.configCommand(), a.versionCommand(), a.completionCommand(), a.manCommand(),
 		a.benchCommand(), a.demoCommand(), a.demoWriterCommand(),
 	)
@@ -297,9 +299,10 @@ func (a *app) withOwn(ctx context.Context, create bool, use func(*aof.Store) err
 			o.UploadEvery = aof.Forever
 		}
 		var s *aof.Store
+		open := opener(ctx, a, bucket)
 		err := a.patiently(ctx, func() (err error) {
 			isNew = create && errors.Is(checkDir(a.dir, false), aof.ErrNotFound)
-			if s, err = aof.Open(ctx, a.dir, &o); errors.Is(err, aof.ErrLocked) && a.log == nil {
+			if s, err = open(&o); errors.Is(err, aof.ErrLocked) && a.log == nil {
 				err = beside(err)
 			}
 			return err
@@ -412,7 +415,11 @@ func (a *app) viewWith(ctx context.Context, o *aof.Options, use func(*aof.View) 
 	if _, err := o.Effective(); err != nil { // or Inspect would be taken to say that there is no store
 		return misfit(err)
 	}
-	v, err := aof.Inspect(ctx, a.localDir(), o)
+	inspect := func() (*aof.View, error) { return aof.Inspect(ctx, a.localDir(), o) }
+	if follows(a) { // its directory has no records
+		inspect = func() (*aof.View, error) { return aof.InspectBucket(ctx, a.open.Options().Cold, nil) }
+	}
+	v, err := inspect()
 	if err != nil {
 		return lookFailure(a.dir, err)
 	}

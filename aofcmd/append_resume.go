@@ -157,7 +157,7 @@ func (t *lastingTarget) wentBack() error {
 func wentBack(stream string, seq aof.Seq) error {
 	return &failure{
 		code: exitDamage, err: aof.ErrDiverged,
-		what: fmt.Sprintf("stream %s lacks record %d, which this append had made durable: the store was put back from an older copy, or the stream was deleted", quoteName(stream), seq),
+		what: fmt.Sprintf("stream %s lacks record %d, which this append had made durable: another machine took over without it, the store was put back from an older copy, or the stream was deleted", quoteName(stream), seq),
 		do:   "look which records of the input it has, and append the others with --skip",
 	}
 }

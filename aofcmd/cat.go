@@ -152,6 +152,9 @@ func (a *app) catCommand() *cobra.Command {
 			o.inBucket = o.inBucket && a.bucket == "" // a bucket has no other records
 			o.locks = cmd.Flags().Changed("read-only") && !o.readOnly || o.inBucket
 			o.readOnly = o.readOnly || a.bucket != ""
+			if a.pair.role != "" { // the directory of a pair may stop being the log at any time
+				o.readOnly, o.locks = false, true
+			}
 			return a.cat(cmd.Context(), args, o)
 		},
 	}

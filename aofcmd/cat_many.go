@@ -76,7 +76,7 @@ func (a *app) catMany(ctx context.Context, names []string, o catOptions) error {
 		return a.withRecords(ctx, func(v *aof.View) error { return c.look(ctx, c.shelfOf(v, v.StoreReader)) })
 	}
 	carried := o.local || o.keepGoing
-	if o.follow && !o.inBucket && (a.server == nil || carried) {
+	if o.follow && !o.inBucket && (a.server == nil || carried) && a.pair.role == "" && !follows(a) {
 		return c.ended(c.follow(ctx))
 	}
 	if o.readOnly && a.open == nil && a.server == nil {

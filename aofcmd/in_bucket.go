@@ -145,7 +145,7 @@ func boundsInBucket(ctx context.Context, s source, from aof.Seq) (aof.Bounds, er
 
 // bucketLine is how far the bucket is behind. Only a program that has the store open knows that; otherwise it is "".
 func bucketLine(ctx context.Context, a *app, v *aof.View) string {
-	if _, running := v.Running(); !running {
+	if _, running := v.Running(); !running && !follows(a) {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -154,10 +154,14 @@ func bucketLine(ctx context.Context, a *app, v *aof.View) string {
 	if a.open != nil {
 		_ = a.open.CheckBucket(ctx) // the stats have the result
 		now.BucketHas = wire.BucketHas(new(a.open.Stats()))
+		now.SetPair(wire.OfPair(a.open))
 	} else {
 		o := a.newOnlooker()
 		defer o.client.CloseIdleConnections()
 		_ = o.ask(ctx, "/v1/store", &now) // the report stands without the line
 	}
-	return now.BucketHas
+	if now.Pair != nil {
+		return now.Headline() + "\n" + now.Pair.Warns
+	}
+	return now.Headline()
 }

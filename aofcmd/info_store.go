@@ -28,7 +28,8 @@ hydrated, and how long work took, is known only to the program that uses the sto
 those of the open file, which is uploaded when it is full, or by aof upload.
 info does not ask the bucket whether it still has the others: aof verify --objects does.
 It only says if the directory of a bucket is not there, with --json as bucket_gone.
-If a program serves the store, the first line is its word on how far the bucket is behind.
+If a program serves the store, the first line is its word on how far the bucket is behind,
+and in a pair on which machine can take over.
 
 "to clear" are packs that still hold deleted or trimmed records next to others. When
 deleted_age is over they are rewritten without them, one after the other; packs that are
@@ -121,7 +122,7 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 			r.ColdPacks, r.Cold = r.ColdPacks+1, r.Cold+p.Bytes
 		}
 	}
-	if n, uploads := onlyHere(v); a.bucket == "" && (uploads || a.settings.Given.Bucket != "") {
+	if n, uploads := onlyHere(v); a.bucket == "" && !follows(a) && (uploads || a.settings.Given.Bucket != "") {
 		if r.OnlyHere = &n; uploads {
 			r.Gone = goneDirectory(a.settings.Given.Bucket)
 		}
@@ -160,7 +161,7 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 		if r.OnlyHere != nil {
 			rows = append(rows, "only here\t"+r.onlyHereText(v.Recovery()))
 		}
-		if a.bucket != "" {
+		if a.bucket != "" || follows(a) {
 			rows = knownToBucket(rows)
 		}
 		table(w, rows...)

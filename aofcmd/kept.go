@@ -59,7 +59,7 @@ func keptCommand(a *app) *cobra.Command {
 			}
 			if verb != "append" && a.serverURL != "" {
 				return usagef("run it on the machine that has lost its turn, without --server",
-					"what is kept lies in a directory; only aof kept append uses a server")
+					"only aof kept append uses a server, because what is kept lies in a directory")
 			}
 			all, err := aof.ListKept(cmd.Context(), a.dir, nil)
 			switch {

@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/internal/settings"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // A verb that needs the store for itself runs where the store is open: beside this program, or where --server says. So there is one of each verb, which
@@ -41,6 +42,9 @@ func (a *app) elsewhere(ctx context.Context, locked error) error {
 func (a *app) atServer(ctx context.Context) error {
 	r := a.newRelay(ctx)
 	return a.patiently(ctx, func() error {
+		if err := findLeader(ctx, a); err != nil {
+			return err
+		}
 		switch code, err := aofhttp.RunAt(ctx, a.server, a.secret, r.command()); {
 		case err == nil || ctx.Err() != nil || errors.As(err, new(*aofhttp.LostError)) || errors.As(err, new(*outputFailure)):
 			return r.end(code, err)
@@ -233,6 +237,9 @@ func (a *app) limitsNamed() (s settings.Values, named bool) {
 func (a *app) withOpen(use func(*aof.Store) error) error {
 	if a.newBucket {
 		return usagef("give the program the new bucket and restart it. Then `aof upload --adopt` has it take that, also if it is empty", "a running program keeps its bucket")
+	}
+	if t := a.open.Turn(); a.writes && wire.RoleOf(&t) != wire.RoleLeads {
+		return notHere(t)
 	}
 	a.noteUnused()
 	if a.told != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof/aofclient"
 	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/internal/follow"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // The verbs append and cat use a store that is open elsewhere as programs do: through package aofclient. The other verbs run there: see relay.go.
@@ -34,10 +35,10 @@ func (a *app) connect(ctx context.Context, name string, waits bool) (_ *remote, 
 		if err := a.readSecret(); err != nil { // the file may have another one by now
 			return nil, err
 		}
-		address, o.Token = a.server.String(), a.secret
-		if waits {
-			o.MostWait, o.Logger = 0, slog.New(&s.outage)
-		}
+		address, o.Token, o.Logger = a.where(), a.secret, slog.New(&s.outage)
+	}
+	if s.outage.waits = waits && (a.server != nil || a.pair.role != ""); s.outage.waits {
+		o.MostWait, o.Logger = 0, slog.New(&s.outage)
 	}
 	if s.client, err = aofclient.New(address, o); err != nil { // the address has been checked
 		return nil, a.explainServer(&aofhttp.Problem{Kind: "token", Detail: "the token has a space or a line break in it"})
@@ -137,7 +138,7 @@ func (s *remote) explain(name string, err error) error {
 		return awayError{s.explainServer(err)}
 	case answer.Kind == "":
 		return s.explainServer(err)
-	case answer.Kind == "starting", answer.Kind == "closing":
+	case answer.Kind == "starting", answer.Kind == "closing", answer.Kind == "not-leader":
 		return awayError{s.explainServer(&aofhttp.Problem{Kind: answer.Kind, Detail: answer.Detail, Retry: true})}
 	case answer.Kind == "not-found" && name != "":
 		return s.noStream(name)
@@ -220,8 +221,9 @@ func (s *remote) met(name string, err error) error {
 
 // outage tells once that the server does not answer, until it does again. It is a slog.Handler, which package aofclient tells each time.
 type outage struct {
-	app  *app
-	told atomic.Bool
+	app   *app
+	waits bool // the verb waits for the server
+	told  atomic.Bool
 }
 
 // Enabled implements slog.Handler.
@@ -229,12 +231,16 @@ func (o *outage) Enabled(_ context.Context, l slog.Level) bool { return l >= slo
 
 // Handle implements slog.Handler.
 func (o *outage) Handle(_ context.Context, r slog.Record) error {
-	if o.told.Swap(true) {
+	if r.Message == wire.FollowerRefuses {
+		o.app.note("%s", r.Message)
+		return nil
+	}
+	if !o.waits || o.told.Swap(true) {
 		return nil
 	}
 	r.Attrs(func(at slog.Attr) bool {
 		if at.Key == "error" {
-			o.app.note("this goes on when %s answers again: %s", o.app.server, plain(errors.New(at.Value.String())))
+			o.app.note("this goes on when %s answers again: %s", o.app.who(), plain(errors.New(at.Value.String())))
 		}
 		return true
 	})

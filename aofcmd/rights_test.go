@@ -40,6 +40,7 @@ func TestTheTableOfRights(t *testing.T) {
 		"verify NAME": aofhttp.Admin, "journal check": aofhttp.Admin, "seal": aofhttp.Admin, "upload": aofhttp.Admin, "hydrate NAME": aofhttp.Admin,
 		"evict NAME": aofhttp.Admin, "forget NAME": aofhttp.Admin, "mend --give-up": aofhttp.Admin, "backup -": aofhttp.Admin,
 		"retention show": aofhttp.Admin, "retention plan": aofhttp.Admin, "retention run": aofhttp.Admin,
+		"take": aofhttp.Admin,
 	}
 	for verb := range awayRules {
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(verbs)), func(line string) bool { return strings.Fields(line)[0] == verb }) {

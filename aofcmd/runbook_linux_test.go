@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -48,6 +49,10 @@ var situations = map[string][]situation{
 	"Somebody used a copy of the store":            {{"the original goes on", aStartedCopy}},
 	"The bucket is lost or has a new owner":        {{"beside the program", aNewBucketBeside}, {"with the program stopped", aNewBucketAlone}},
 	"Somebody restored, and the old store went on": {{"the restored one is kept", twoStores}},
+	"The lease has run out":                        {{"it is back", aLapsedLease}, {"it stays away", goingOnAlone}},
+	"Nobody can take over":                         {{"no follower, then a stuck one", noFollower}},
+	"Another machine has taken over":               {{"aof take", aTakeover}},
+	"A takeover took back records":                 {{"they are appended again", keptRecords}},
 	"Requests end in an error":                     {{"corrupt", corruptRequests}},
 }
 
@@ -102,6 +107,11 @@ func readRunbook(t *testing.T) map[string]*runbookPart {
 	if err != nil {
 		t.Fatal(err)
 	}
+	more, err := os.ReadFile(filepath.Join("..", "docs", "bringing-back.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	page = append(page, more[bytes.Index(more, []byte("\n## ")):]...)
 	book := map[string]*runbookPart{}
 	for section := range strings.SplitSeq(strings.TrimPrefix(string(page), "# "), "\n## ") {
 		heading, text, _ := strings.Cut(section, "\n")

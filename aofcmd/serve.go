@@ -48,7 +48,8 @@ With --json, one line is printed when the store can be used; address is absent w
 
 const serveExample = `  aof serve
   curl -H "Authorization: Bearer $(cat aof-data/first.token)" 'http://127.0.0.1:4637/v1/streams/orders/records?create=true' -d first
-  aof serve --listen :4637 --tls-cert cert.pem --tls-key key.pem`
+  aof serve --listen :4637 --tls-cert cert.pem --tls-key key.pem
+  aof serve --cold s3://logs/shop --lease 15s`
 
 type serveReport struct {
 	Dir     string `json:"dir"`
@@ -61,7 +62,7 @@ func (a *app) serveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "serve",
 		Short:   "Serve the store over HTTP",
-		Long:    serveLong,
+		Long:    serveLong + servePairHelp,
 		Example: serveExample,
 		Args:    arguments(0, 0, "no argument"),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.serve(cmd.Context()) },
@@ -84,6 +85,9 @@ func (a *app) serve(ctx context.Context) error {
 	if o.UploadEvery > 0 && o.UploadEvery != aof.Forever && (e.Given.Bucket == "" || e.Given.HotOnly) {
 		return usagef("name the bucket with --cold URL or AOF_COLD, and leave out hot_only", "upload_every is %s, and there is no bucket that packs are uploaded to", o.UploadEvery)
 	}
+	if err := checkPair(e); err != nil {
+		return err
+	}
 	log := newLogger(a.err, o.LogLevel)
 	a.lockWait = o.LockWait
 	if a.lasts = true; o.UploadEvery > 0 {
@@ -104,6 +108,9 @@ func (a *app) serve(ctx context.Context) error {
 	served := false
 	defer reloadAtHangup(s)()
 	a.log = log
+	if o.Lease > 0 {
+		return servePair(ctx, a, s, o)
+	}
 	err = a.withStore(ctx, true, func(store *aof.Store) error {
 		served = true
 		return s.Serve(ctx, store, func() error { return a.announce(s, o) })
@@ -191,6 +198,9 @@ func (a *app) announce(s *serve.Server, o *settings.Server) error {
 		}
 		if s.Reload(); first != "" {
 			a.note("%s has the first token, which may do everything. `aof token create` makes others", first)
+			if o.Lease > 0 {
+				a.note("the other machine of the pair needs the same tokens: copy %s there, or its file here", o.Tokens)
+			}
 		}
 	}
 	r := serveReport{Dir: a.dir, Socket: filepath.Join(a.dir, conns.SocketName)}

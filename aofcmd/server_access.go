@@ -2,6 +2,7 @@ package aofcmd
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -42,6 +43,7 @@ var awayRules = map[string]awayRule{
 	"segments":  {needs: ofStore(aofhttp.Watch)},
 	"verify":    {needs: ofStore(aofhttp.Admin)},
 	"journal":   {needs: ofStore(aofhttp.Admin)},
+	"take":      {needs: ofStore(aofhttp.Admin)},
 	"seal":      {needs: ofStore(aofhttp.Admin)},
 	"forget":    {needs: ofStore(aofhttp.Admin)},
 	"upload":    {needs: ofStore(aofhttp.Admin)},
@@ -109,8 +111,11 @@ func (a *app) admit(cmd *cobra.Command, args []string) error {
 		return admitBucket(a, cmd)
 	}
 	if a.open == nil {
-		if err := a.chooseServer(cmd); err != nil || a.server == nil {
+		if err := a.chooseServer(cmd); err != nil {
 			return err
+		}
+		if a.server == nil {
+			return admitPair(a, cmd)
 		}
 	}
 	if a.open == nil && slices.Contains(asksItself, cmd.Name()) {
@@ -121,7 +126,7 @@ func (a *app) admit(cmd *cobra.Command, args []string) error {
 		return usagef("run it there, or name a store on this machine with --dir", "aof %s works only on the machine of the store", cmd.Name())
 	}
 	if a.open != nil && a.caller == nil {
-		return nil // the owner
+		return admitPair(a, cmd) // the owner
 	}
 	if in := memory.AccountOf(cmd.Context()); in != nil {
 		cmd.SetContext(memory.WithAccount(cmd.Context(), verbAccount{in}))
@@ -130,10 +135,13 @@ func (a *app) admit(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	right, stream, err := rule.needs(args)
-	if err != nil || right == 0 {
+	if err == nil && right != 0 {
+		err = a.may(right, stream)
+	}
+	if err != nil {
 		return err
 	}
-	return a.may(right, stream)
+	return admitPair(a, cmd)
 }
 
 // verbAccount is the account of a request, whose refusal ends a verb.
@@ -209,7 +217,7 @@ func (a *app) chooseServer(cmd *cobra.Command) (err error) {
 	case a.serverURL == "" && os.Getenv("AOF_DIR") != "":
 		return usagef("say which one is meant with --dir or --server, or unset one of them", "AOF_DIR and %s both name a store", serverVariable)
 	}
-	if a.server, err = parseServer(text); err != nil {
+	if err = parseServers(a, text); err != nil {
 		return err
 	}
 	return a.readSecret()
@@ -242,6 +250,8 @@ func parseServer(text string) (*url.URL, error) {
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
 		return nil, usagef(example, "%s is no URL of a server", settings.WithoutSecrets(quoteName(text)))
+	case strings.Contains(u.Host, ","):
+		return nil, usagef(example+",https://logs-2.example:4637", "each machine of a pair needs a whole URL")
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
 		return nil, usagef(example+". The token comes from "+tokenVariable+" or --token-file", "the URL of a server has nothing but a host, a port and a path")
 	case u.Scheme == "http" && !isLoopback(u.Hostname()):
@@ -287,7 +297,7 @@ func trustAdvice(server *url.URL, err error) string {
 // where is what messages call the store.
 func (a *app) where() string {
 	if a.server != nil {
-		return a.server.String()
+		return cmp.Or(a.pair.servers, a.server.String())
 	}
 	return a.dir
 }
@@ -295,7 +305,7 @@ func (a *app) where() string {
 // who is what messages call the program that has the store open.
 func (a *app) who() string {
 	if a.server != nil {
-		return a.server.String()
+		return cmp.Or(a.pair.servers, a.server.String())
 	}
 	return "the program that has " + a.dir + " open"
 }
@@ -318,6 +328,9 @@ func (a *app) explainServer(err error) error {
 		f.do = "give the secret of a token in " + tokenVariable + " or with --token-file. `aof token create` makes one on the machine of the store"
 	case errors.As(err, &refused) && refused.Kind == "forbidden":
 		f.what, f.do = a.who()+": "+refused.Detail, "use a token that has it: `aof token create` makes one on the machine of the store"
+	case errors.As(err, &refused) && refused.Kind == "not-leader":
+		f.what = a.who() + ": " + refused.Detail
+		f.do = "nothing has happened. Name both machines with --server URL,URL. If neither leads, `aof top` says why"
 	case errors.As(err, &refused):
 		f.what, f.do = a.who()+": "+refused.Detail, "nothing has happened"
 		if refused.Retry {

@@ -30,7 +30,9 @@ func (a *app) changeFlags(cmd *cobra.Command) *cobra.Command {
 	settle := a.settingFlags(cmd, storeSettings).PreRun
 	cmd.PreRun = func(cmd *cobra.Command, args []string) {
 		settle(cmd, args)
-		a.lockWait = time.Duration(wait)
+		if a.lockWait = time.Duration(wait); a.pair.servers != "" && !cmd.Flags().Changed("lock-wait") {
+			a.lockWait = pairLockWait
+		}
 	}
 	return cmd
 }

@@ -190,13 +190,17 @@ func (t *farTarget) look(ctx context.Context) error {
 
 // ask returns the bounds of the stream. An append that cannot succeed tells them to a token that may not read, and is refused to one that may not append.
 func (t *farTarget) ask(ctx context.Context) (aof.Bounds, error) {
-	if t.allows(aofhttp.Read) && t.allows(aofhttp.Append) {
+	reads := t.allows(aofhttp.Read) && t.allows(aofhttp.Append)
+	if reads && t.terms.Role == "" { // in a pair, a follower would answer with bounds that are behind
 		return t.stream.Bounds(ctx)
 	}
 	_, err := t.stream.AppendBatch(ctx, &aof.Batch{Records: make([]aof.Entry, 1), ExpectNext: math.MaxInt64})
 	var other *aof.MismatchError
 	if !errors.As(err, &other) {
 		return aof.Bounds{}, cmp.Or(t.harmless(err), errors.New("the server has taken an append that it had to refuse"))
+	}
+	if reads {
+		return t.stream.Bounds(ctx)
 	}
 	return aof.Bounds{First: 1, Durable: other.Next - 1, Next: other.Next}, nil
 }

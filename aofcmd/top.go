@@ -124,6 +124,9 @@ func (o *onlooker) look(ctx context.Context, s *sight) error {
 }
 
 func (a *app) top(ctx context.Context) error {
+	if err := findLeader(ctx, a); err != nil {
+		return err
+	}
 	o := a.newOnlooker()
 	defer o.client.CloseIdleConnections()
 	s := &sight{where: o.where}
@@ -151,6 +154,9 @@ func (a *app) top(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+		}
+		if a.pair.servers != "" && findLeader(ctx, a) == nil {
+			o.base, s.where = strings.TrimSuffix(a.server.String(), "/"), a.server.String()
 		}
 		s.silent = ""
 		if err := o.look(ctx, s); err != nil && ctx.Err() == nil {

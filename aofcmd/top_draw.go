@@ -69,8 +69,11 @@ func (s *sight) show(w io.Writer) error {
 func (s *sight) draw(w io.Writer) {
 	n := &s.now
 	fmt.Fprintf(w, "%s  %s\n\n", s.where, s.at().Local().Format(time.TimeOnly))
-	if n.BucketHas != "" && s.silent == "" {
-		s.say(w, "", n.BucketHas)
+	if s.silent == "" {
+		s.say(w, "", n.Headline())
+		if n.Pair != nil {
+			s.say(w, "", n.Pair.Warns)
+		}
 	}
 	if s.silent != "" {
 		fmt.Fprintf(w, "NO ANSWER  %s\n\n", s.silent)

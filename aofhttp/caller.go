@@ -11,11 +11,16 @@ import (
 // let in is told why: whoever asks for a token finds out here whether one is needed.
 func (c *call) describeCaller() error {
 	var err error
-	if c.caller, err = c.identify(); err != nil {
-		return c.answer(http.StatusOK, &wire.CallerAnswer{May: []string{}, Refused: err.Error()})
+	c.caller, err = c.identify()
+	if c.h.paired { // clients ask a follower nothing else, and it should know before a takeover that it refuses them
+		c.noteRefusal("", err)
+	}
+	if err != nil {
+		return c.answer(http.StatusOK, &wire.CallerAnswer{May: []string{}, Role: c.h.role(), Refused: err.Error()})
 	}
 	o, recovery := c.h.store.Options(), c.h.store.Recovery()
 	who := wire.CallerAnswer{Name: c.caller.Name, May: []string{}, MaxRecord: o.MaxRecord, MaxBatch: min(o.MaxBatch, c.h.o.MaxBody), Waits: o.WhenFull == aof.WaitWhenFull}
+	who.Role = c.h.role()
 	who.Incomplete = recovery.ReadOnly != nil && len(recovery.Damage) > 0
 	stream := c.query.Get("stream")
 	for i := range rightNames[1:] {

@@ -79,6 +79,8 @@ type Handler struct {
 	seats    seats
 	waits    seats           // of the requests that wait for the bucket
 	fewFiles bool            // and so fewer places than Options.MaxLive
+	paired   bool            // the store has a lease
+	sees     atomic.Bool     // as a follower, it has read the bucket
 	ending   context.Context // ends with Drain
 	drain    func()
 	logs     thrift
@@ -126,6 +128,7 @@ func New(store *aof.Store, o Options) (*Handler, error) {
 	}
 	memory := &allowance{whole: o.MaxMemory, alone: max(o.MaxMemory, memoryLimit()/4), requests: mostRequests(o.MaxLive), shares: map[string]*share{}}
 	h := &Handler{store: store, o: o, memory: memory, api: describeAPI, life: rand.Text(), began: time.Now(), refused: newRefused(), fewFiles: o.MaxLive < wanted}
+	h.paired = store.Options().Lease > 0
 	if o.History != nil {
 		h.watch, h.events, h.streamed = o.History.watch, o.History.events, o.History.streams
 	} else {
@@ -162,7 +165,10 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	err := c.prepare()
 	if err == nil {
-		err = c.shared()
+		err = checkTurn(c)
+	}
+	if err == nil {
+		err = afterTurn(c, c.shared())
 	}
 	if c.noteWrite(err); err != nil {
 		c.refuse(err)

@@ -1,6 +1,7 @@
 package aofhttp
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -31,8 +32,11 @@ func (c *call) ready() error {
 	}
 	switch what := c.query.Get("for"); what {
 	case "", "read":
+		if err := c.h.checkFollower(); err != nil {
+			return err
+		}
 	case "append":
-		if err := c.h.store.Writable(); err != nil {
+		if err := cmp.Or(notLeader(c.h.turn()), c.h.store.Writable()); err != nil {
 			return err
 		}
 	default:

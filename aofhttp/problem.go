@@ -34,6 +34,8 @@ type Problem struct {
 	Limit  int64    `json:"limit,omitempty"`  // that was exceeded
 	Pinned []string `json:"pinned,omitempty"` // streams to be trimmed for more room
 
+	Leader string `json:"leader,omitempty"` // the address of the machine of a pair that takes changes
+
 	Why     string `json:"why,omitempty"`     // the part of the detail that the other fields do not tell
 	Used    int64  `json:"used,omitempty"`    // bytes that a full store takes
 	Budget  int64  `json:"budget,omitempty"`  // bytes that it may take
@@ -86,6 +88,10 @@ var kinds = []kind{
 	{
 		"not-yet", 202, nil, false, "The records are durable here, and not known to be in the bucket",
 		"Do not append them again: GET /v1/streams/NAME/records/SEQ/bucket goes on waiting.",
+	},
+	{
+		"not-leader", 503, nil, true, "This machine of the pair does not lead",
+		"Send the request to the other machine, or again later. Nothing happened.",
 	},
 	{"starting", 503, nil, true, "The server is being started", "Send the request again shortly."},
 	{"token", 401, nil, false, "A token is needed", "Send the header Authorization: Bearer SECRET. aof token create makes one."},
@@ -211,7 +217,9 @@ func (c *call) refuse(err error) {
 		c.sendBack(&p)
 		return
 	}
-	if p.Retry {
+	if p.Kind == "not-leader" { // a handover takes about that long
+		c.w.Header().Set("Retry-After", "1")
+	} else if p.Retry {
 		c.w.Header().Set("Retry-After", strconv.Itoa(1+rand.IntN(3))) // spread, so that clients do not return together
 	}
 	if p.Status == http.StatusUnauthorized {
@@ -257,7 +265,7 @@ func (c *call) prefix() string {
 
 // report logs what the server is to blame for.
 func (c *call) report(p *Problem) {
-	if p.Status < 500 || p.Kind == "gone" || errors.Is(c.r.Context().Err(), context.Canceled) {
+	if p.Status < 500 || p.Kind == "gone" || p.Kind == "not-leader" || errors.Is(c.r.Context().Err(), context.Canceled) {
 		return
 	}
 	if more, now := c.h.logs.take(p.Kind); now {

@@ -48,7 +48,7 @@ func (h *Handler) now(awaited bool) wire.Now {
 		free, size = 0, 0
 	}
 	state := checkup.State{
-		Stats: &stats, Writable: s.Writable(), Free: free, Disk: size, DiskErr: err, Awaited: awaited, Now: at, Harm: s.Damaged(), Backup: recovery.Backup,
+		Stats: &stats, Writable: h.writable(), Free: free, Disk: size, DiskErr: err, Awaited: awaited, Now: at, Harm: s.Damaged(), Backup: recovery.Backup,
 		Hidden: recovery.ReadOnly != nil && len(recovery.Damage) > 0, Manual: s.Options().RetentionManual, Refused: h.refused.often(at),
 	}
 	began := h.began
@@ -62,6 +62,8 @@ func (h *Handler) now(awaited bool) wire.Now {
 	if dir := h.dir.Load(); dir != nil {
 		state.FreeInodes, state.Inodes = inodes(*dir)
 	}
+	state.Pair, state.UploadEvery = wire.OfPair(s), s.Options().UploadEvery
+	state.Kept = h.kept()
 	state.Next = s.Full()
 	short := errors.Is(state.Next, aof.ErrFull) || errors.Is(state.Writable, aof.ErrFull)
 	if state.IsTight() {
@@ -71,6 +73,7 @@ func (h *Handler) now(awaited bool) wire.Now {
 		Store: wire.OfStore(&stats, state.Writable), Time: at.UTC().Format(time.RFC3339Nano), Findings: state.Findings(),
 		DiskFree: free, DiskSize: size, DiskLacks: max(checkup.Lacks(state.Writable), checkup.Lacks(state.Next)), Short: short, Appends: stats.Appends, Records: stats.Records, Bytes: stats.Bytes, Syncs: stats.Syncs, Event: h.events.newest(),
 	}
+	now.SetPair(state.Pair)
 	since, verified := h.watch.state()
 	now.Killed = !recovery.Clean && !recovery.Fresh && (h.o.History == nil || !h.o.History.closed)
 	now.Started, now.Watched, now.Verified = wire.Moment(began), wire.Moment(since), wire.Moment(verified)

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // MostStreams is how many streams have metrics of their own at most.
@@ -65,7 +66,7 @@ func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel() // the next look has what the bucket says to this one
 	_ = c.store.CheckBucket(ctx)
-	now := state{Stats: c.store.Stats(), writable: c.store.Writable()}
+	now := state{Stats: c.store.Stats(), writable: c.store.Writable(), pair: wire.OfPair(c.store)}
 	for _, m := range numbers {
 		m.read(&now, func(value float64, labels ...string) {
 			metrics <- prometheus.MustNewConstMetric(m.desc, m.kind, value, labels...)

@@ -76,7 +76,8 @@ func appendTo(t *testing.T, s *aof.Store, name string) {
 // Dashboards and alerts of others use the names, types and labels. If one has to change, publish the old metric beside the
 // new one for a release.
 func TestNamesStay(t *testing.T) {
-	s := aoftest.Memory(t, &aof.Options{Cold: objecttest.NewMemory(), HotBudget: 1 << 30, WarmBudget: 1 << 30})
+	o := &aof.Options{Cold: objecttest.NewMemory(), HotBudget: 1 << 30, WarmBudget: 1 << 30, Lease: time.Hour}
+	s := aoftest.Memory(t, o)
 	appendTo(t, s, "a")
 	families, _ := gather(t, New(s, &Options{Streams: []string{"*"}}))
 	h, err := aofhttp.New(s, aofhttp.Options{Allow: aofhttp.Everybody})

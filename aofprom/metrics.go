@@ -6,12 +6,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // state is what one collection tells of.
 type state struct {
 	aof.Stats
-	writable error // why the store takes no appends, nil if it does
+	writable error      // why the store takes no appends, nil if it does
+	pair     *wire.Pair // nil without a lease
 }
 
 // number is a counter or a gauge, with a value for each value of its label if it has one.
@@ -56,6 +58,16 @@ func withBucket(name, help string, read func(*state) float64) number {
 		}
 	}
 	return g
+}
+
+// inPair is a gauge that only a store with a lease has.
+func inPair(name, help string, read func(*wire.Pair) float64) number {
+	desc := prometheus.NewDesc(name, help+" Absent without a lease.", nil, nil)
+	return number{desc, prometheus.GaugeValue, func(s *state, put put) {
+		if s.pair != nil {
+			put(read(s.pair))
+		}
+	}}
 }
 
 func truth(is bool) float64 {
@@ -109,6 +121,19 @@ var numbers = []number{
 	gauge("aof_only_here_seconds", "Age of the oldest of them.", func(s *state) float64 { return s.OnlyHere.Oldest.Seconds() }),
 	withBucket("aof_bucket_bytes", "Size of the packs in the bucket. Absent without one.", func(s *state) float64 { return float64(s.ColdBytes) }),
 	withBucket("aof_upload_blocked", "1 if something keeps packs from being uploaded, or uploaded ones from being evicted. Absent without a bucket.", func(s *state) float64 { return truth(s.UploadErr != nil) }),
+	inPair("aof_pair_leads", "1 if this machine leads, and its lease holds.",
+		func(p *wire.Pair) float64 { return truth(p.Role == wire.RoleLeads) }),
+	inPair("aof_pair_lease_left_seconds", "How long the lease of this machine still holds; 0 on a follower.",
+		func(p *wire.Pair) float64 { return p.LeftSeconds }),
+	inPair("aof_pair_followers", "Machines that could take over from this one; 0 on a follower.",
+		func(p *wire.Pair) (n float64) {
+			for _, f := range p.Followers {
+				n += truth(f.Trouble() == "")
+			}
+			return n
+		}),
+	inPair("aof_pair_behind_seconds", "Since when this machine may lack records that the bucket has; 0 on a leader.",
+		func(p *wire.Pair) float64 { return p.BehindSeconds }),
 	by("tier", "aof_disk_bytes", "Disk space taken by packs (warm), and by everything else (hot).", prometheus.GaugeValue, func(s *state, put put) {
 		put(float64(s.HotBytes), "hot")
 		put(float64(s.WarmBytes), "warm")

@@ -67,7 +67,7 @@ func isLimit(err error) bool {
 
 // unable tells what else than taking uploads the bucket does not do. Of one that cannot be used at all, notUploading has told.
 func (s *State) unable() *wire.Finding {
-	if err := s.Stats.UploadErr; err != nil && !refusesPuts(err) {
+	if err := s.Stats.UploadErr; err != nil && !refusesPuts(err) || s.follows() { // stuck tells of a follower
 		return nil
 	}
 	for _, one := range []struct {

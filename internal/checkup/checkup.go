@@ -37,6 +37,10 @@ type State struct {
 	Surge    Surge
 	Manual   bool // the store trims what is beyond its limits only when its program says so
 
+	Pair        *wire.Pair    // nil without a lease
+	UploadEvery time.Duration // of a pair
+	Kept        []aof.Kept    // the records that takeovers took back from this machine
+
 	Inodes, FreeInodes uint64 // of the disk; 0 if they are not known, or if the file system has no limit
 
 	DiskErr error // why Free and Disk are not known
@@ -61,12 +65,15 @@ const (
 // Kinds are those of all findings.
 var Kinds = []string{
 	"backup", "bucket", "certificate", "clock", "damage", "disk", "fenced", "fills-up", "full", "held", "not-uploading", "only-here", "read-only", "refused", "silent", "slow", "surge", "unchecked",
+	"behind", "follower-stuck", "kept", "lapsed", "no-follower", "same-name", "takeover",
 }
 
 // Findings are what is wrong, the most urgent first. Among those that are equally urgent, causes come before what they cause.
 func (s *State) Findings() []wire.Finding {
 	found := []wire.Finding{}
 	for _, look := range []func(*State) *wire.Finding{
+		(*State).lapsed, (*State).tookOver, (*State).noFollower, (*State).stuck, (*State).sameName, (*State).behind,
+		(*State).kept,
 		(*State).readOnly, (*State).full, (*State).backup, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).inodes, (*State).notUploading,
 		(*State).unable, (*State).clock, (*State).alone, (*State).held, (*State).surges, (*State).silent, (*State).slow, (*State).unchecked,
 	} {

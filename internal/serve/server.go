@@ -78,6 +78,7 @@ type Server struct {
 	served chan error
 	now    atomic.Pointer[http.Handler]
 	leaves atomic.Bool // it ends: others should be asked
+	told   time.Time   // to end
 }
 
 // Listen opens the address.
@@ -172,59 +173,91 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 // Serve serves an open store until ctx ends, and returns when no request uses it any more: then it can be closed. It calls ready when
 // requests get there. It returns an error if it could not go on.
 func (s *Server) Serve(ctx context.Context, store *aof.Store, ready func() error) error {
+	sh, err := s.begin(ctx, store, ready)
+	if err != nil {
+		return errors.Join(err, s.Close())
+	}
+	defer sh.history.Close()
+	select {
+	case <-ctx.Done():
+	case err := <-s.failed():
+		s.served <- err
+	}
+	s.stopping(store)
+	s.pause(s.o.Drain)
+	end, done := context.WithTimeout(context.WithoutCancel(ctx), EndWait)
+	defer done()
+	err = s.shutdown(end, sh.h.Drain)
+	if err := sh.local.Shutdown(end); err != nil {
+		s.o.Logger.Warn("the socket did not end well", "error", err)
+	}
+	return err
+}
+
+// begin lets requests get to an open store.
+func (s *Server) begin(ctx context.Context, store *aof.Store, ready func() error) (_ *shift, err error) {
 	numbers := prometheus.NewRegistry()
-	history := aofhttp.OpenHistory(store, filepath.Join(s.o.Dir, aofhttp.HistoryName))
-	defer history.Close()
+	sh := &shift{history: aofhttp.OpenHistory(store, filepath.Join(s.o.Dir, aofhttp.HistoryName))}
+	defer func() {
+		if err != nil {
+			sh.history.Close()
+		}
+	}()
 	o := aofhttp.Options{
-		Metrics: promhttp.HandlerFor(numbers, promhttp.HandlerOpts{}), History: history,
+		Metrics: promhttp.HandlerFor(numbers, promhttp.HandlerOpts{}), History: sh.history,
 		Allow: s.allow, Logger: s.o.Logger, Origins: s.o.Origins, MaxLive: s.o.MaxLive,
 		Command: s.o.Command(store),
 	}
 	if s.cert != nil {
 		o.Certificate = func() (*x509.Certificate, error) { return s.cert.files.Get().Leaf, s.shakes.refused() }
 	}
-	h, err := aofhttp.New(store, o)
-	if err != nil {
-		return errors.Join(err, s.Close())
+	if sh.h, err = aofhttp.New(store, o); err != nil {
+		return nil, err
 	}
-	numbers.MustRegister(aofprom.New(store, &aofprom.Options{Streams: s.o.MetricsOf}), aofprom.Requests(h))
-	local, err := aofhttp.ServeLocal(s.o.Dir, h)
-	if err != nil {
-		return errors.Join(err, s.Close())
+	numbers.MustRegister(aofprom.New(store, &aofprom.Options{Streams: s.o.MetricsOf}), aofprom.Requests(sh.h))
+	if sh.local, err = aofhttp.ServeLocal(s.o.Dir, sh.h); err != nil {
+		return nil, err
 	}
-	s.handle(h)
+	if store.Options().Lease > 0 {
+		s.handle(sh)
+	} else {
+		s.handle(sh.h)
+	}
 	if err := ready(); err != nil {
-		return errors.Join(err, local.Shutdown(ctx), s.Close())
+		return nil, errors.Join(err, sh.local.Shutdown(ctx))
 	}
 	if bucket := store.Options().Cold; bucket != nil && IsBeside(bucket.Address(), s.o.Dir) {
 		s.o.Logger.Warn("the bucket is on the same disk as the store, and would be lost with it", "bucket", bucket.Address())
 	}
 	s.notify("READY=1")
-	var served <-chan error
-	if s.l != nil {
-		served = s.served
+	return sh, nil
+}
+
+// failed has the error of a listener that cannot go on. The receiver puts it back.
+func (s *Server) failed() <-chan error {
+	if s.l == nil {
+		return nil
 	}
-	select {
-	case <-ctx.Done():
-	case err := <-served: // it cannot go on
-		s.served <- err
-	}
+	return s.served
+}
+
+// stopping tells systemd and load balancers that the server ends.
+func (s *Server) stopping(store *aof.Store) {
 	s.notify("STOPPING=1\n" + lasting(s.o.Drain+EndWait+Closings*store.Options().CloseTimeout))
 	s.leaves.Store(true)
-	s.pause(s.o.Drain)
-	end, done := context.WithTimeout(context.WithoutCancel(ctx), EndWait)
-	defer done()
+	s.told = time.Now()
+}
+
+// shutdown closes the address, calls drain, and waits until ctx ends for the requests on their way.
+func (s *Server) shutdown(ctx context.Context, drain func()) error {
 	if s.l != nil {
-		_ = s.l.Close() // whoever connects from here on waits for the next server
+		_ = s.l.Close() // a client that connects from here on waits for the next server
 	}
-	h.Drain()
-	s.conns.Part(end)
-	if err := s.http.Shutdown(end); err != nil {
+	drain()
+	s.conns.Part(ctx)
+	if err := s.http.Shutdown(ctx); err != nil {
 		s.o.Logger.Warn("requests were broken off, because they had not come to their end", "after", EndWait)
 		_ = s.http.Close()
-	}
-	if err := local.Shutdown(end); err != nil {
-		s.o.Logger.Warn("the socket did not end well", "error", err)
 	}
 	if err := <-s.served; !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 		return fmt.Errorf("serve %s: %w", s.o.Listen, err)

@@ -54,6 +54,31 @@ func (f durationOf) set(o *Values, text string) (err error) {
 func (f durationOf) text(o *Values) string    { return f(o).String() }
 func (f durationOf) number(o *Values) float64 { return f(o).Seconds() }
 
+// NoLease is the value of a lease that is set to none. It ends a pair, which a setting that is forgotten does not.
+const NoLease time.Duration = -1
+
+// leaseOf is the length of a lease, or none.
+type leaseOf func(*Values) *time.Duration
+
+func (f leaseOf) word() string { return "DURATION" }
+
+func (f leaseOf) set(o *Values, text string) (err error) {
+	if *f(o) = NoLease; text == human.None {
+		return nil
+	}
+	*f(o), err = human.ParseDuration(text)
+	return err
+}
+
+func (f leaseOf) text(o *Values) string {
+	if *f(o) == NoLease {
+		return human.None
+	}
+	return f(o).String()
+}
+
+func (f leaseOf) number(o *Values) float64 { return f(o).Seconds() }
+
 // urlOf is the URL of a bucket. None overrides a URL from an earlier source.
 type urlOf func(*Values) *string
 

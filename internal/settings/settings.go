@@ -30,6 +30,9 @@ type Server struct {
 	PlainHTTP, Guests, RemoteAdmin    bool
 	Drain, LockWait, UploadEvery      time.Duration
 	MaxFollowers                      int64
+
+	Lease         time.Duration
+	Name, Address string
 }
 
 const (
@@ -131,8 +134,10 @@ func (e *Effective) Row(s *Setting) Row {
 	case sizeOf:
 		bytes := int64(number)
 		row.Bytes = &bytes
-	case durationOf:
-		row.Seconds = &number
+	case durationOf, leaseOf:
+		if number > 0 {
+			row.Seconds = &number
+		}
 	}
 	return row
 }

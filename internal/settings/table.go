@@ -186,6 +186,22 @@ var All = []*Setting{
 		value: rhythmOf{func(o *Values) *time.Duration { return &o.Server.UploadEvery }},
 	},
 	{
+		Key: "lease", OfServer: true,
+		Help: "makes a pair of the servers with this bucket, such as 15s: one leads, and the other takes over after " +
+			"that time. Appends stop while the bucket is away for longer; none: end the pair",
+		value: leaseOf(func(o *Values) *time.Duration { return &o.Server.Lease }),
+	},
+	{
+		Key: "name", OfServer: true,
+		Help:  "name of this machine in a pair; the default is that of the host",
+		value: textOf(func(o *Values) *string { return &o.Server.Name }),
+	},
+	{
+		Key: "address", OfServer: true,
+		Help:  "URL at which clients reach this machine of a pair; the default is made of listen and the name of the host",
+		value: textOf(func(o *Values) *string { return &o.Server.Address }),
+	},
+	{
 		Key: "drain", OfServer: true,
 		Help:  "how long to serve on after the signal to end, while /readyz says 503",
 		value: durationOf(func(o *Values) *time.Duration { return &o.Server.Drain }),

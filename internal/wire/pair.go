@@ -180,3 +180,10 @@ func (n *Now) Headline() string {
 	}
 	return n.BucketHas + "; " + n.Pair.Says
 }
+
+// SetPair adds how the pair is, if there is one. A follower does not know how far the bucket is behind its leader.
+func (n *Now) SetPair(p *Pair) {
+	if n.Pair = p; p != nil && p.Role == RoleFollows {
+		n.BucketHas = ""
+	}
+}

@@ -72,7 +72,7 @@ groups:
 
       - alert: AofFinding
         # The kinds that have no rule of their own.
-        expr: aof_finding{kind=~"backup|bucket|certificate|clock|surge|unchecked"} == 1
+        expr: aof_finding{kind=~"backup|bucket|certificate|clock|same-name|surge|unchecked"} == 1
         for: 5m
         labels:
           severity: ticket
@@ -146,3 +146,56 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not let clients in, and what they send does not arrive"
           runbook: docs/runbook.md#clients-are-refused
+
+      - alert: AofLeaseRunOut
+        # This and the following rules are for a pair.
+        expr: aof_finding{kind="lapsed"} == 1
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: "{{ $labels.instance }} refuses appends, because its bucket has not renewed its lease"
+          runbook: docs/runbook.md#the-lease-has-run-out
+
+      - alert: AofBucketBehind
+        expr: aof_finding{kind="behind"} == 1
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The bucket of {{ $labels.instance }} is behind: a takeover would take back more than usual"
+          runbook: docs/runbook.md#the-lease-has-run-out
+
+      - alert: AofNoFollower
+        expr: aof_finding{kind="no-follower"} == 1
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "No machine follows {{ $labels.instance }}: if it is lost, nobody takes over"
+          runbook: docs/runbook.md#nobody-can-take-over
+
+      - alert: AofFollowerStuck
+        expr: aof_finding{kind="follower-stuck"} == 1
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The page of {{ $labels.instance }} says why the follower could not take over"
+          runbook: docs/runbook.md#nobody-can-take-over
+
+      - alert: AofTakeover
+        expr: aof_finding{kind="takeover"} == 1
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} has taken over from the other machine of its pair"
+          runbook: docs/runbook.md#another-machine-has-taken-over
+
+      - alert: AofKept
+        expr: aof_finding{kind="kept"} == 1
+        labels:
+          severity: ticket
+        annotations:
+          summary: "A takeover took back records, which {{ $labels.instance }} has kept"
+          runbook: docs/runbook.md#a-takeover-took-back-records

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -158,6 +159,58 @@ var incidents = []struct {
 	{name: "no client gets in", fires: []string{"AofRefused"}, happens: func(s *scene) {
 		s.barred = true
 		s.work(20 * time.Minute)
+	}},
+	{name: "a healthy pair", bucket: true, happens: func(s *scene) { s.pair(); s.work(time.Hour) }},
+	{name: "the follower is gone", bucket: true, fires: []string{"AofNoFollower"}, happens: func(s *scene) {
+		_ = s.pair().Close()
+		s.work(10 * time.Minute)
+	}},
+	{name: "a pair loses its bucket", bucket: true, fires: []string{"AofLeaseRunOut"}, happens: func(s *scene) {
+		_ = s.pair().Close()
+		s.bucket.SetScript(away)
+		s.pass(2 * time.Minute)
+		s.bucket.SetScript(nil)
+		s.pass(time.Minute)
+	}},
+	{name: "the follower loses the bucket", bucket: true, fires: []string{"AofFollowerStuck"}, happens: func(s *scene) {
+		s.store = s.pair()
+		s.serve()
+		s.bucket.SetScript(away)
+		s.pass(10 * time.Minute)
+		s.bucket.SetScript(nil)
+		<-time.After(time.Minute)
+	}},
+	{name: "the line to the bucket is full", bucket: true, fires: []string{"AofBucketBehind"}, happens: func(s *scene) {
+		s.pair()
+		s.bucket.SetScript(func(r objecttest.Request) (f objecttest.Fault) {
+			if r.Op == objecttest.Put && (strings.HasPrefix(r.Key, "packs/") || strings.HasPrefix(r.Key, "tail/")) {
+				f.Delay = 50 * time.Second
+			}
+			return f
+		})
+		for range 60 {
+			s.mustAppend(300)
+			s.pass(interval)
+		}
+		s.bucket.SetScript(nil)
+	}},
+	{name: "the leader is stopped", bucket: true, fires: []string{"AofTakeover"}, happens: func(s *scene) {
+		other := s.pair()
+		s.close()
+		s.store = other
+		s.serve()
+		s.pass(2 * time.Minute)
+	}},
+	{name: "the leader is killed", bucket: true, fires: []string{"AofKept"}, happens: func(s *scene) {
+		other := s.pair()
+		s.bucket.SetScript(away) // so that closing uploads nothing, and keeps the lease
+		s.mustAppend(300)
+		_, _ = s.store.Close(), other.Close()
+		s.bucket.SetScript(nil)
+		s.machine(aoftest.NewDisk(s.t), "other")
+		s.store = s.machine(s.disk, "this")
+		s.serve()
+		s.pass(2 * time.Minute)
 	}},
 	{name: "the disk is slow", fires: []string{"AofSlowDisk"}, happens: func(s *scene) {
 		for range 80 {

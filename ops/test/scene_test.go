@@ -49,6 +49,26 @@ func (s *scene) open(o aof.Options) {
 	s.serve()
 }
 
+// pair starts the store again as the leader of a pair, and returns its follower.
+func (s *scene) pair() *aof.Store {
+	s.close()
+	s.store = s.machine(s.disk, "this")
+	s.serve()
+	return s.machine(aoftest.NewDisk(s.t), "other")
+}
+
+// machine opens a store of a pair, and lets a minute pass: by then it leads or follows.
+func (s *scene) machine(disk *aoftest.Disk, name string) *aof.Store {
+	o := &aof.Options{Cold: s.bucket, Lease: 15 * time.Second, Name: name, HotFileSize: aoftest.SmallFile}
+	store, err := aof.OpenOrFollow(ctx, disk.Path(), disk.Options(o))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { _ = store.Close() }) // the bucket may be away
+	<-time.After(time.Minute)
+	return store
+}
+
 // serve makes the handler.
 func (s *scene) serve() {
 	var err error

@@ -38,7 +38,8 @@ func TestTheTutorialIsTrue(t *testing.T) {
 	sh := &shell{dir: dir, notes: t.TempDir()}
 	var printed string
 	seen := map[string]int{}
-	for _, m := range fenced.FindAllStringSubmatch(r.read(t, "docs/tutorial.md"), -1) {
+	pages := r.read(t, "docs/tutorial.md") + r.read(t, "docs/tutorial-bucket.md")
+	for _, m := range fenced.FindAllStringSubmatch(pages, -1) {
 		name, language, text := m[1], m[2], m[3]
 		seen[language]++
 		switch language {

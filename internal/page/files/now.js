@@ -25,6 +25,7 @@ export class Now {
     this.app = app;
     this.verdict = el('section.verdict', {'aria-label': 'Is it all right?'});
     this.bucket = el('p.bucket', {hidden: true});
+    this.lease = el('p.lease.small', {hidden: true});
     this.start = el('p', {hidden: true});
     this.clocks = el('p.clocks.notice', {hidden: true});
     const plot = (title, text, ...series) => new Plot(title, text, series);
@@ -42,7 +43,7 @@ export class Now {
     this.rest = el('section.rest', {'aria-label': 'Work and copies'});
     this.noHistory = el('p.small', {hidden: true}, 'The program that has this store keeps no history, so the plots begin when the page was opened. See aofhttp.History.');
     this.unknown = el('p.small', {hidden: true}, 'Grey: not known. No program ran then, or it was killed before it had saved its numbers.');
-    this.node = el('div', null, el('h1.away', null, 'Now'), this.clocks, this.bucket, this.verdict, this.start, el('section.plots', {'aria-label': 'The last hour'}, Object.values(this.plots).map((p) => p.node)),
+    this.node = el('div', null, el('h1.away', null, 'Now'), this.clocks, this.bucket, this.lease, this.verdict, this.start, el('section.plots', {'aria-label': 'The last hour'}, Object.values(this.plots).map((p) => p.node)),
       this.noHistory, this.unknown, el('div.halves', null, this.room, this.rest), app.may('admin') || app.may('watch') ? storeActions(app) : null);
     this.seconds = 10;
     this.hour = new Hour(this.seconds);
@@ -159,9 +160,13 @@ export class Now {
 
   showRest(s) {
     const alone = s.only_here_records;
-    this.bucket.hidden = !s.bucket_has;
-    fill(this.bucket, s.bucket_has ? `${s.bucket_has[0].toUpperCase()}${s.bucket_has.slice(1)}.` : null);
-    const copies = !s.bucket ? ['This store has no bucket: everything is on this disk alone. ', el('strong', null, 'Make backups'), ': ', el('code', null, 'aof backup DIR')]
+    const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
+    const line = [s.bucket_has, s.pair?.says].filter(Boolean).join('; ');
+    this.bucket.hidden = !line;
+    fill(this.bucket, s.bucket_has ? sentence(visible(line)) : line ? `${visible(line)}.` : null); // a name keeps its case
+    this.lease.hidden = !s.pair;
+    say(this.lease, s.pair ? `This is ${visible(s.pair.name)}. ${sentence(s.pair.warns)}` : '');
+    const copies = s.pair?.role === 'follows' ? ['Nothing of the log would be lost with this disk: this machine follows, and reads the bucket.'] : !s.bucket ? ['This store has no bucket: everything is on this disk alone. ', el('strong', null, 'Make backups'), ': ', el('code', null, 'aof backup DIR')]
       : alone ? [el('strong', null, many(alone, 'record')), ` (${size(s.only_here_bytes)}) would be lost with this disk.`]
         : s.upload_error ? ['Nothing would be lost with this disk, if the bucket still has what it got.'] : ['Nothing would be lost with this disk.'];
     const waiting = Object.entries(s.queues).filter(([, q]) => q.waiting);
@@ -175,6 +180,7 @@ export class Now {
 function wellText(s, hour) {
   const took = hour.newestWith('append_p50_seconds'), last = hour.newestWith('records');
   const came = s.per_second?.records || last && now() - last.id / 1000 < 20_000 ? 'records come in' : last ? `the last record came ${lasting((now() - last.id / 1000) / 1000)} ago` : 'no record came in the last hour, as far as is known';
+  if (s.pair?.role === 'follows') return `${many(s.streams, 'stream')}. This machine serves readers; appends go to ${visible(s.pair.leader ?? 'the leader')}.`;
   const parts = [s.streams ? `${many(s.streams, 'stream')}; ${came}` : 'The store takes appends, and has no stream yet'];
   if (took) parts.push(`a record is on the disk after ${lasting(took.append_p50_seconds)}`);
   const at = (time) => moment(Date.parse(time)).slice(0, -3);

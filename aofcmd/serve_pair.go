@@ -1,0 +1,94 @@
+package aofcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/fsys"
+	"github.com/aof2/aof/internal/serve"
+	"github.com/aof2/aof/internal/settings"
+)
+
+const servePairHelp = `
+
+With --lease, appends stop while the bucket is away for longer than the lease. In return, the
+same command on two machines makes a pair: one leads, and the other follows, serves readers, and
+takes over by itself. Give both the same tokens. docs/pair.md has more.`
+
+// reopenPause is the time between two attempts of a server to follow again.
+const reopenPause = time.Second
+
+// checkPair refuses settings that make no pair, before anything is opened.
+func checkPair(e *settings.Effective) error {
+	o := &e.Given.Server
+	if o.Lease <= 0 {
+		return nil
+	}
+	if e.Given.Bucket == "" || e.Given.HotOnly {
+		return usagef("name the bucket with --cold URL or AOF_COLD, and leave out hot_only",
+			"lease is %s, and there is no bucket to hold it in", o.Lease)
+	}
+	if u, err := url.Parse(o.Address); o.Address != "" && (err != nil || u.Host == "" || u.User != nil ||
+		u.RawQuery != "" || u.Scheme != "http" && u.Scheme != "https") {
+		return usagef("for example: --address https://logs-1.example:4637", "the address %s is no URL of a server",
+			settings.WithoutSecrets(quoteName(o.Address)))
+	}
+	_, err := (&aof.Options{Cold: unasked{}, Lease: o.Lease, Name: o.Name, Address: o.Address}).Effective()
+	if err != nil {
+		keys := strings.NewReplacer("invalid: ", "", "Lease ", "lease ", "Name ", "name ", "Address ", "address ")
+		return usagef("`aof config` shows where each setting comes from", "%s", keys.Replace(plain(err)))
+	}
+	return nil
+}
+
+// servePair serves the store as one machine of a pair. After another machine has taken over, it closes the store and
+// opens it again to follow. The address stays open all the time.
+func servePair(ctx context.Context, a *app, s *serve.Server, o *settings.Server) error {
+	a.pair.open = func(ctx context.Context, dir string, opts *aof.Options) (*aof.Store, error) {
+		opts.Lease, opts.Name, opts.Address = o.Lease, o.Name, cmp.Or(o.Address, s.Address())
+		return aof.OpenOrFollow(ctx, dir, opts)
+	}
+	announce := sync.OnceValue(func() error { return a.announce(s, o) })
+	for served := false; ; {
+		opened := false
+		err := a.withStore(ctx, true, func(store *aof.Store) error {
+			opened, served = true, true
+			if err := notePair(a.dir, store.Options().Name); err != nil {
+				a.log.Warn("other verbs may not know that this directory is one of a pair", "error", err)
+			}
+			return s.Attend(ctx, store, announce)
+		})
+		switch {
+		case errors.Is(err, serve.ErrLost) && ctx.Err() == nil:
+			continue
+		case served && !opened && ctx.Err() == nil: // the bucket may be away just now
+			a.log.Warn("the store cannot be opened again yet", "error", plain(err))
+			select {
+			case <-time.After(reopenPause):
+				continue
+			case <-ctx.Done():
+			}
+			fallthrough
+		case served && !opened, errors.Is(err, serve.ErrLost):
+			err = nil
+		}
+		return errors.Join(err, s.Leave(ctx))
+	}
+}
+
+// notePair marks the directory of a machine of a pair.
+func notePair(dir, name string) error {
+	if pairName(dir) == name {
+		return nil
+	}
+	text := fmt.Sprintf("%s\n\nThis machine is one of a pair. Only `aof serve --lease` opens this directory.\n", name)
+	return fsys.WriteSecret(filepath.Join(dir, pairNote), []byte(text))
+}

@@ -1,0 +1,116 @@
+package aofhttp
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/wire"
+)
+
+// turn is that of the store. Appends to a store without a lease do not pay for the look.
+func (h *Handler) turn() aof.Turn {
+	if !h.paired {
+		return aof.Turn{Leads: true}
+	}
+	return h.store.Turn()
+}
+
+// role is that of this machine in its pair, "" without a lease.
+func (h *Handler) role() string {
+	if !h.paired {
+		return ""
+	}
+	return wire.RoleOf(new(h.store.Turn()))
+}
+
+// notLeader is the refusal of a machine that takes no changes at present, or nil.
+func notLeader(t aof.Turn) error {
+	if wire.RoleOf(&t) == wire.RoleLeads {
+		return nil
+	}
+	p := problem("not-leader", "%s", wire.WhyNotHere(&t))
+	if !t.Leads {
+		p.Leader = t.Address
+	}
+	return p
+}
+
+// needsTurn reports whether only a leader serves the route. A command looks at the turn itself.
+func (rt *route) needsTurn() bool {
+	return rt.method != http.MethodGet && !rt.talks
+}
+
+// checkTurn refuses a request that would change the store of a machine which does not lead. A follower also refuses
+// the question whether the bucket has an append, because it has taken none. It refuses readers until it has read the
+// bucket, because it would list no streams.
+func checkTurn(c *call) error {
+	rt := c.route
+	if !c.h.paired || rt.open || rt.talks {
+		return nil
+	}
+	switch t := c.h.store.Turn(); {
+	case rt.needsTurn():
+		return notLeader(t)
+	case wire.RoleOf(&t) != wire.RoleFollows:
+	case rt.right == Append, (rt.right == List || rt.right == Read) && (t.Lost != nil || c.h.isBlind()):
+		return notLeader(t)
+	}
+	return nil
+}
+
+// isBlind reports whether a follower has not read the bucket yet.
+func (h *Handler) isBlind() bool {
+	if !h.sees.Load() && !h.store.Stats().BucketSeen.IsZero() {
+		h.sees.Store(true)
+	}
+	return !h.sees.Load()
+}
+
+// afterTurn is the error of a request as its client needs it in a pair. The turn may have ended while a change waited.
+// A reader may be ahead of a follower, and only the leader knows whether its cursor is of another history.
+func afterTurn(c *call, err error) error {
+	if err == nil || !c.h.paired || c.route == nil || c.status != 0 || errors.Is(err, aof.ErrUnsettled) {
+		return err
+	}
+	t, p := c.h.store.Turn(), ProblemOf(err)
+	waited := p.Kind == "fenced" || p.Kind == "would-block" || p.Kind == "busy"
+	ahead := p.Kind == "diverged" || p.Kind == "stale" || p.Kind == "unavailable" ||
+		p.Kind == "invalid" && p.Next != 0 || p.Kind == "not-found" && c.query.Has("after")
+	if c.route.needsTurn() && waited || ahead && !t.Leads {
+		if refused := notLeader(t); refused != nil {
+			return refused
+		}
+	}
+	return err
+}
+
+// checkFollower refuses a follower that could not take over: a rolling update must not stop the leader for it.
+func (h *Handler) checkFollower() error {
+	if t := h.turn(); t.Leads || t.Problem == nil && !h.isBlind() {
+		return nil
+	}
+	return problem("not-leader", "this machine follows, and could not take over: GET /v1/store says why")
+}
+
+// kept describes the records that takeovers took back from this machine, if the handler knows where its store is.
+func (h *Handler) kept() []aof.Kept {
+	dir, o := h.dir.Load(), h.store.Options()
+	if dir == nil && (!h.paired || o.FS == nil) {
+		return nil
+	}
+	// Trouble with the directory is among the other findings.
+	all, _ := aof.ListKept(context.Background(), *cmp.Or(dir, new("store")), &aof.Options{FS: o.FS})
+	return all
+}
+
+// writable is Store.Writable without the reasons that are about the turn. The description of the pair has those.
+func (h *Handler) writable() error {
+	err := h.store.Writable()
+	if h.paired && (errors.Is(err, aof.ErrWouldBlock) || errors.Is(err, aof.ErrFenced)) {
+		return nil
+	}
+	return err
+}
