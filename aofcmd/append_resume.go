@@ -27,6 +27,11 @@ type lastingTarget struct {
 	records  uint64        // how many that are
 	shared   bool          // others append too
 	said     string        // what was told last of a wait
+
+	// Of an append with --ack bucket to a pair.
+	settles bool
+	since   aof.Position // the end of a store that is known to have had all batches before the newest
+	newest  []byte       // the last record, if it shows that the others are there; else nil
 }
 
 const (
@@ -121,7 +126,11 @@ func (t *lastingTarget) attempt(ctx context.Context, b *aof.Batch, again bool) (
 				return err
 			}
 		}
-		first, err = to.append(later, b)
+		if t.settles {
+			first, err = t.appendToPair(later, to, b)
+		} else {
+			first, err = to.append(later, b)
+		}
 		t.hear(first, len(b.Records), err)
 		return err
 	}

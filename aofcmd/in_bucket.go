@@ -1,6 +1,8 @@
 package aofcmd
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,6 +54,13 @@ func (t *farTarget) waitInBucket(ctx context.Context, first, last aof.Seq) error
 	path := fmt.Sprintf("/v1/streams/%s/records/%d/bucket?from=%d", wire.PathName(t.stream.Name()), last, first)
 	o := t.newOnlooker()
 	defer o.client.CloseIdleConnections()
+	if t.pair.servers != "" {
+		terms, err := t.client.Terms(ctx, "")
+		if err != nil {
+			return err
+		}
+		o.base = terms.Server
+	}
 	if err := o.ask(ctx, path, &answer); err != nil || answer.Problem == nil {
 		return err
 	}
@@ -65,15 +74,52 @@ func (t *lastingTarget) waitInBucket(ctx context.Context, first, last aof.Seq) e
 		return err
 	}
 	now, err := t.end(ctx)
-	if err != nil || !follow.Replaced(now, t.began) {
+	if err != nil || !follow.Replaced(now, cmp.Or(t.since, t.began)) {
 		return err
+	}
+	how := "the store was restored"
+	if t.terms.Role != "" {
+		if how = "another machine took over"; t.hasNewest(ctx) {
+			t.since = now
+			return nil
+		}
 	}
 	return &failure{
 		code: exitDamage, err: aof.ErrDiverged,
-		what: fmt.Sprintf("the store was restored during this append: stream %s may lack records of the input",
-			quoteName(t.stream.Name())),
-		do: "look which records of the input it has, and append the others with --skip",
+		what: fmt.Sprintf("%s during this append: stream %s may lack records of the input", how, quoteName(t.stream.Name())),
+		do:   "look which records of the input it has, and append the others with --skip",
 	}
+}
+
+// checkBucket also notes that the append waits for the bucket.
+func (t *lastingTarget) checkBucket(ctx context.Context) error {
+	t.settles = t.terms.Role != ""
+	return t.farTarget.checkBucket(ctx)
+}
+
+// appendToPair is the append of a batch that will be waited for in the bucket of a pair. A batch that gets the seq
+// which it expects shows that this leader has the batches before it. So an earlier takeover has taken none back.
+func (t *lastingTarget) appendToPair(ctx context.Context, to target, b *aof.Batch) (aof.Seq, error) {
+	before, err := to.end(ctx)
+	if err != nil {
+		return 0, err
+	}
+	first, err := to.append(ctx, b)
+	if t.newest = nil; err == nil && (b.ExpectNext != 0 || t.records == 0) {
+		t.since, t.newest = before, append([]byte{}, b.Records[len(b.Records)-1].Data...)
+	}
+	return first, err
+}
+
+// hasNewest reports whether the stream is seen to have the last record of this append, and so all before it.
+func (t *lastingTarget) hasNewest(ctx context.Context) bool {
+	if t.newest == nil {
+		return false
+	}
+	for rec, err := range t.stream.Read(ctx, aof.ReaderOptions{From: t.last, ToNewest: true}) {
+		return err == nil && bytes.Equal(rec.Data, t.newest)
+	}
+	return false
 }
 
 // bucketAhead is how many batches an append may be ahead of the bucket.

@@ -62,7 +62,7 @@ func follows(a *app) bool {
 // verbs that look run in its server, and those that need the leader are refused.
 func admitPair(a *app, cmd *cobra.Command) error {
 	_, usesStore := awayRules[cmd.Name()]
-	looks := slices.Contains(readsBucket, cmd.Name())
+	looks := slices.Contains([]string{"ls", "info", "cat"}, cmd.Name())
 	switch file := cmd.Flags().Lookup("file"); {
 	case !usesStore || cmd.Name() == "take" || file != nil && file.Changed:
 		return nil

@@ -88,14 +88,20 @@ func TestALeaderThatHasHungFollowsAndLeadsAgainInTheSameProcess(t *testing.T) {
 	}
 	reads("1")
 	both.must(one.cmd.Process.Signal(syscall.SIGSTOP))
-	both.pipe("2\n", "append", "s", "--ack", "bucket")
+	appends := func(text string) {
+		t.Helper()
+		if r := both.pipe(text, "append", "s", "--ack", "bucket"); r.code != exitDone {
+			t.Fatalf("%+v", r)
+		}
+	}
+	appends("2\n")
 	reads("2")
 	both.must(one.cmd.Process.Signal(syscall.SIGCONT))
 	one.becomes(wire.RoleFollows)
 	if code := two.stop(); code != exitDone {
 		t.Errorf("exit code %d: %s", code, two.stderr.String())
 	}
-	both.pipe("3\n", "append", "s", "--ack", "bucket")
+	appends("3\n4\n") // the first address is gone
 	reads("3")
 	if code := one.stop(); code != exitDone {
 		t.Errorf("exit code %d: %s", code, one.stderr.String())

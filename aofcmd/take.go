@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -69,8 +70,12 @@ func takeFailure(err error, t *aof.Turn) error {
 	if f.code != exitUnavailable {
 		return err
 	}
+	why := plain(err)
+	if _, rest, found := strings.Cut(why, plain(aof.ErrFenced)+": "); found {
+		why = rest
+	}
 	return &failure{
-		code: exitUnavailable, err: err, what: "this machine has not taken over: " + plain(err),
+		code: exitUnavailable, err: err, what: "this machine has not taken over: " + why,
 		do: "if " + t.Leader + " lives, stop it: that hands over. `aof top` says whether this machine could take over",
 	}
 }

@@ -40,7 +40,7 @@ func eventsOf(store *aof.Store, before []wire.Event) (es, ofStreams *events) {
 			es.add(e)
 		}
 	})
-	if r := store.Recovery(); !r.Clean && !r.Fresh || len(r.Damage) > 0 {
+	if r := store.Recovery(); !r.Clean && !r.Fresh && isOwnPast(store) || len(r.Damage) > 0 {
 		es.add(aof.Event{
 			Kind: aof.EventRecovered, Time: time.Now(), Err: r.ReadOnly,
 			Detail: fmt.Sprintf("end at %s:%d, %d torn bytes, %d damaged ranges", r.TailFile, r.TailEnd, r.Torn, len(r.Damage)),

@@ -114,3 +114,10 @@ func (h *Handler) writable() error {
 	}
 	return err
 }
+
+// isOwnPast reports whether Store.Recovery tells of the program before this one. A store that follows, or has taken
+// over, comes from the bucket.
+func isOwnPast(s *aof.Store) bool {
+	t := s.Turn()
+	return t.Leads && t.TookOver.IsZero()
+}

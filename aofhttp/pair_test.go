@@ -124,6 +124,7 @@ func TestTheFirstLineSaysWhichMachineCanTakeOver(t *testing.T) {
 		says := func(s *site, begins, ends, findings string) {
 			s.t.Helper()
 			now, kinds := s.now()
+			equal(s.t, now.Killed, false)
 			if line := now.Headline(); !strings.HasPrefix(line, begins) || !strings.HasSuffix(line, ends) || kinds != findings {
 				s.t.Errorf("%q, with the findings %q", line, kinds)
 			}

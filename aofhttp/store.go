@@ -76,6 +76,7 @@ func (h *Handler) now(awaited bool) wire.Now {
 	now.SetPair(state.Pair)
 	since, verified := h.watch.state()
 	now.Killed = !recovery.Clean && !recovery.Fresh && (h.o.History == nil || !h.o.History.closed)
+	now.Killed = now.Killed && isOwnPast(s)
 	now.Started, now.Watched, now.Verified = wire.Moment(began), wire.Moment(since), wire.Moment(verified)
 	if h.o.History != nil {
 		now.Second = h.o.History.rates(&stats, at)

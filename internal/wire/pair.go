@@ -49,7 +49,7 @@ func WhyNotHere(t *aof.Turn) string {
 	case t.Leads:
 		return "the lease of this machine has run out: it takes no changes until the bucket answers"
 	}
-	return "this machine follows, and takes no changes: " + leaderText(t.Leader, t.Address)
+	return "this machine only follows: " + leaderText(t.Leader, t.Address)
 }
 
 func leaderText(name, address string) string {

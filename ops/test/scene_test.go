@@ -49,11 +49,13 @@ func (s *scene) open(o aof.Options) {
 	s.serve()
 }
 
-// pair starts the store again as the leader of a pair, and returns its follower.
+// pair goes on with a new store that is the leader of a pair, and returns its follower.
 func (s *scene) pair() *aof.Store {
 	s.close()
+	s.disk, s.bucket = aoftest.NewDisk(s.t), objecttest.NewMemory()
 	s.store = s.machine(s.disk, "this")
 	s.serve()
+	s.mustAppend(300)
 	return s.machine(aoftest.NewDisk(s.t), "other")
 }
 
