@@ -413,3 +413,22 @@ func TestABucketThatIsTakenLate(t *testing.T) {
 		upload(t, s, 30, 800)
 	})
 }
+
+func TestARestoreThatLosesEveryRaceIsFenced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket, o := kit.WithBucket()
+		tailed(t, o, 0)
+		var race func(objecttest.Request, objecttest.Moment)
+		race = func(r objecttest.Request, m objecttest.Moment) {
+			if r.Op == objecttest.Put && r.Key == "owner" && m == objecttest.Before {
+				bucket.Watch(nil)
+				kit.Restored(t, bucket)
+				bucket.Watch(race)
+			}
+		}
+		bucket.Watch(race)
+		_, err := aof.Restore(kit.Ctx, "", bucket, &aof.RestoreOptions{FS: aoftest.NewDisk(t).Options(nil).FS})
+		kit.Expect(t, "restore", err, aof.ErrFenced)
+		bucket.Watch(nil)
+	})
+}

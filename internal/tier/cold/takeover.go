@@ -55,7 +55,7 @@ func (b *Bucket) TakeOver(ctx context.Context) (Head, error) {
 			return Head{}, err
 		}
 	}
-	return Head{}, fmt.Errorf("take the bucket over: %w; somebody else writes to it again and again", errMoved)
+	return Head{}, fmt.Errorf("take the bucket over: %w, and writes to it again and again", ErrFenced)
 }
 
 // Release forgets what this life knows of the bucket, even that another life has taken it. Claim looks at it anew.
