@@ -13,6 +13,7 @@ import (
 	"github.com/aof2/aof/internal/coordinator"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/fsys/memfs"
+	"github.com/aof2/aof/test/sim"
 )
 
 // This file has the machines and their lives.
@@ -198,8 +199,7 @@ func (s *stint) live(disk *memfs.Mem) error {
 		return err
 	}
 	var waits sync.WaitGroup
-	defer waits.Wait()
-	defer func() { _ = store.Close() }() // the next life finds out what is left
+	defer s.close(store, &waits)
 	c, err := contentsOf(s.ctx, store, f.find)
 	if err != nil {
 		return s.unless(store, err)
@@ -208,6 +208,18 @@ func (s *stint) live(disk *memfs.Mem) error {
 		return nil
 	}
 	return (&caller{stint: s, store: store, waits: &waits}).run()
+}
+
+// close closes a store, which has to end the calls that wait.
+func (s *stint) close(store *aof.Store, waits *sync.WaitGroup) {
+	_ = store.Close() // the next life finds out what is left
+	late := time.AfterFunc(time.Second, func() {
+		s.fleet.mu.Lock()
+		defer s.fleet.mu.Unlock()
+		s.fleet.violate("hang", "a call of %v waits after Close\n%s", s, sim.Stacks())
+	})
+	waits.Wait()
+	late.Stop()
 }
 
 // follow is Open for a machine that reads while it waits. No takeover may take back a record that it has shown.
