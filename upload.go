@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -96,6 +97,8 @@ func (u *uploads) clearTail(ctx context.Context) error {
 			select {
 			case <-time.After(time.Until(left.Until)):
 				continue
+			case <-u.done.Reached(math.MaxUint64):
+				return ErrClosed
 			case <-ctx.Done():
 				err = ctxerr.Error(ctx)
 			}

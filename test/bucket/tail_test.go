@@ -349,3 +349,33 @@ func TestANewBucketHasEachRecordASecondLater(t *testing.T) {
 		expectRequests(t, bucket, requests)
 	})
 }
+
+// takenOverWithATail returns a store that was restored from a tail of several objects, with a stream to forget.
+func takenOverWithATail(t *testing.T, server objecttest.Server) *aof.Store {
+	bucket, o := kit.WithBucket()
+	bucket.Behave(server)
+	_, s, _ := tailed(t, o, 4)
+	kit.Expect(t, "close", s.Close(), nil)
+	d, _ := kit.Restored(t, bucket)
+	bucket.SetScript(kit.Slow(30 * time.Millisecond))
+	s, _ = kit.Open(t, d, o)
+	kit.Append(t, kit.Create(t, s, "person"), []byte("secret"))
+	return s
+}
+
+// Forget empties the objects all at once. Each request first asks whether an empty object keeps a late put out.
+func TestForgetAfterATakeoverDoesNotWaitOutLatePuts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := takenOverWithATail(t, objecttest.Server{})
+		kit.Expect(t, "forget", s.Forget(within(t, time.Minute), "person", aof.ForgetOptions{}), nil)
+	})
+}
+
+func TestCloseEndsAForgetThatWaitsOutLatePuts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := takenOverWithATail(t, objecttest.Server{MarksCount: true})
+		time.AfterFunc(30*time.Second, func() { kit.Expect(t, "close", s.Close(), nil) })
+		kit.Expect(t, "forget", s.Forget(within(t, time.Minute), "person", aof.ForgetOptions{}), aof.ErrClosed)
+		kit.PassTime(time.Minute)
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/object"
 )
 
@@ -65,6 +66,12 @@ func (t *Tier) empty(ctx context.Context, o Object, key string) error {
 // condition. The probe of this life has deleted an object: if its key is not free, this is such a bucket, or it is not
 // known.
 func (t *Tier) keepsOut(ctx context.Context) (bool, error) {
+	select {
+	case t.asking <- struct{}{}: // two calls at once would each find the object of the other
+		defer func() { <-t.asking }()
+	case <-ctx.Done():
+		return false, ctxerr.Error(ctx)
+	}
 	t.mu.Lock()
 	known := t.mu.puts
 	t.mu.Unlock()

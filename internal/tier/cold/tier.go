@@ -99,6 +99,7 @@ type Tier struct {
 	remote  *remote
 	spans   *spans
 	doubts  packs.Doubts
+	asking  chan struct{}   // the token for keepsOut
 	ctx     context.Context // the tier's own lifetime
 	end     context.CancelCauseFunc
 
@@ -128,7 +129,7 @@ func Open(cfg Config) *Tier {
 	t := &Tier{owner: cfg.Owner, cache: cfg.Cache, objects: &objects{Store: cfg.Store, expires: cfg.Expires}}
 	t.remote = newRemote(t.objects, cfg.Patience, cfg.Random)
 	t.ctx, t.end = context.WithCancelCause(context.Background())
-	t.spans = newSpans(t.ctx, t.remote, cfg)
+	t.spans, t.asking = newSpans(t.ctx, t.remote, cfg), make(chan struct{}, 1)
 	t.mu.packs, t.mu.erased, t.mu.lands = map[uint64]*Pack{}, map[uint64]*Pack{}, map[Object]time.Time{}
 	for _, k := range cfg.Packs {
 		t.mu.packs[k.ID] = newPack(t, k)
