@@ -313,6 +313,8 @@ func (f form) contentType() string {
 func (c *call) askRead() (ask readAsk, err error) {
 	accept := c.r.Header.Get("Accept")
 	switch {
+	case accepts(accept, "text/event-stream") && accepts(accept, typeLines):
+		// A generated client names all forms, and would wait for the end of an event stream.
 	case accepts(accept, "text/event-stream"):
 		ask.form, ask.follow = formEvents, true
 	case accepts(accept, typeRecords):
