@@ -41,8 +41,9 @@ type Restored struct {
 	Lost         uint64 // how many of the last decisions are lost; packs uploaded since then are not restored
 	Epoch        uint64 // the restored store begins in a later one
 	Streams      []RestoredStream
-	Packs        int   // packs in the bucket that the store needs
-	Bytes        int64 // their size there
+	Packs        int    // packs in the bucket that the store needs
+	Bytes        int64  // their size there
+	FromTail     uint64 // records that no pack in the bucket has; they come from the tail to the disk
 	Missing      []MissingObject
 	Lacks        []MissingRecords // records that the bucket knows of and lacks; File is the key of a Missing object
 	Unknown      int              // objects among the packs that the store does not know; they are left alone
@@ -139,12 +140,15 @@ func (r *restore) foresee(ctx context.Context, looks int) error {
 	}
 	b := backup.Beginning{Catalog: cat}
 	b.Journal.Store, b.Journal.Epoch = head.Store, max(head.Epoch+cold.EpochStep, k.Epoch)
-	sequel := &tail.Sequel{Catalog: cat, Lenient: k.Lost > 0}
+	sequel := &tail.Sequel{Catalog: cat, Lenient: k.Lost > 0, Gaps: tail.NewGaps(cat)}
 	_, err = r.readTail(ctx, head.Chain, sequel, func(uint64, *segment.Frame, []byte) error { return nil })
 	if (err != nil || len(r.result.Missing) > 0) && looks > 1 { // the owner deletes pieces after a later head
 		if now, failed := r.source.Look(ctx); failed == nil && !tellsTheSame(&now, &head) {
 			return r.foresee(ctx, looks-1)
 		}
+	}
+	if err == nil {
+		r.result.FromTail, err = sequel.Gaps.Fill(cat, head.Store, nil)
 	}
 	r.report(&b, sequel)
 	return err
@@ -190,7 +194,7 @@ func (r *restore) fill(ctx context.Context, head cold.Head, k *shipped.Known) er
 		Catalog: cat, Journal: journal.Beginning{Store: taken.Store, Epoch: max(taken.Epoch, k.Epoch), Next: k.Newest + cold.EpochStep},
 	}
 	gone := slices.Clone(r.result.Missing)
-	sequel := &tail.Sequel{Catalog: cat, Lenient: k.Lost > 0}
+	sequel := &tail.Sequel{Catalog: cat, Lenient: k.Lost > 0, Gaps: tail.NewGaps(cat)}
 	if err := r.refill(ctx, taken.Chain, sequel, &b); err != nil {
 		return err
 	}
@@ -203,7 +207,7 @@ func (r *restore) fill(ctx context.Context, head cold.Head, k *shipped.Known) er
 		reach = 0 // the packs say up to where
 	}
 	cat.EndAt(max(reach, sequel.Place))
-	if b.First == 0 {
+	if b.First == 0 && r.result.FromTail == 0 {
 		reach = cat.LastPlace()
 	}
 	r.bucket.Reaches(reach)
@@ -223,6 +227,9 @@ func (r *restore) refill(ctx context.Context, chain cold.Chain, sequel *tail.Seq
 	files := journal.Refill{FS: r.fs, Beginning: &b.Journal, Random: r.random}
 	end, err := r.readTail(ctx, chain, sequel, files.Add)
 	if err = errors.Join(err, files.Close()); err != nil {
+		return err
+	}
+	if r.result.FromTail, err = sequel.Gaps.Fill(b.Catalog, b.Journal.Store, r.fs); err != nil {
 		return err
 	}
 	if chain.End == 0 {
@@ -387,6 +394,7 @@ func (r *restore) report(b *backup.Beginning, sequel *tail.Sequel) {
 		st, next := RestoredStream{Name: s.Name, ID: s.Ordinal, First: Seq(s.First)}, s.SealedNext
 		if run := sequel.Streams[s.Ordinal]; run != nil {
 			next, st.Bytes, st.Newest = run.Last+1, run.Bytes, time.UnixMilli(run.Newest)
+			r.result.FromTail += next - min(next, max(run.First, s.First))
 		}
 		next = max(next, s.First)
 		st.Last, st.Records = Seq(next-1), next-s.First

@@ -177,8 +177,11 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 	holder := lease.Hold(r.leased, lease.Config{Lease: c.opts.lease(), Replaces: head, Now: c.opts.Now})
 	r.vacate = func(taken *cold.Head, theirs *catalog.Catalog) error {
 		if c.holds.Store == taken.Store { // the records of the tail are not kept a second time
-			sequel := &tail.Sequel{Catalog: theirs}
+			sequel := &tail.Sequel{Catalog: theirs, Gaps: tail.NewGaps(theirs)}
 			_, err := r.readTail(ctx, taken.Chain, sequel, func(uint64, *segment.Frame, []byte) error { return nil })
+			if err == nil {
+				_, err = sequel.Gaps.Fill(theirs, taken.Store, nil)
+			}
 			if err != nil {
 				return err
 			}

@@ -179,6 +179,9 @@ func (p *packs) Lacks(pack uint64, ordinal uint32, seq uint64) bool {
 // Lacking reports whether any pack lacks records.
 func (p *packs) Lacking() bool { return len(p.lacking) > 0 }
 
+// LackingPacks returns the packs that lack records, sorted. The list belongs to the catalog.
+func (p *packs) LackingPacks() []uint64 { return slices.Clip(p.lacking) }
+
 // noteLacking updates the list of packs that lack records, when a pack is added, rewritten or removed.
 func (p *packs) noteLacking(id uint64, lacks bool) {
 	at, known := slices.BinarySearch(p.lacking, id)

@@ -174,3 +174,17 @@ func (c *Catalog) GoesOn(ordinal uint32, first uint64) bool {
 	}
 	return true
 }
+
+// Fill adds a pack that is not uploaded to a catalog from Restored. Its records lie in no other pack, and before those
+// of the hot files.
+func (c *Catalog) Fill(d Packed) {
+	c.Log.applyPacked(d, nil)
+	for _, g := range d.Segments {
+		if h := c.Disk.edit(g.Ordinal); h == nil {
+			c.held.set(c.Disk.owner, g.Ordinal, &held{next: g.Last + 1, owner: c.Disk.owner})
+		} else if h.next <= g.Last {
+			h.next, h.carried = g.Last+1, nil
+		}
+	}
+	c.Log.advance()
+}

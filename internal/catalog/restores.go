@@ -64,3 +64,27 @@ func (l *Log) Removed(ordinal uint32) uint64 {
 	}
 	return 0
 }
+
+// Unsaved returns the live records that were damaged before a pack had them, and that no object has yet: a pack lacks
+// them, or the pack that has them again is not uploaded. Records that were given up are left out.
+func (l *Log) Unsaved() (all []Range) {
+	for _, id := range l.lacking {
+		open, _ := l.MissingIn(id)
+		all = append(all, open...)
+	}
+	for id := range l.PacksToUpload() {
+		p, _ := l.byID.get(id)
+		if p.merged == nil {
+			continue
+		}
+		for _, f := range p.merged.former {
+			for _, m := range f.decision().Missing {
+				if removed := l.Removed(m.Ordinal); removed < m.Last {
+					all = append(all, Range{m.Ordinal, max(m.First, removed+1), m.Last})
+				}
+			}
+		}
+	}
+	all, _ = split(Joined(all), l.givenUp)
+	return all
+}

@@ -51,6 +51,7 @@ type core struct {
 		full     [kinds]bool          // a lack of room was reported for this kind, and has lasted since
 		sealing  bool                 // a file is being sealed; it holds its room until the sealer closes it
 		cutting  uint64               // the file that is being cut, 0 for none
+		rescued  map[uint64]bool      // packs that were made again with records from the tail
 		uncut    map[uint64]uncutFile // sealed files that could not be cut
 		recut    map[uint64]bool      // packs that were cut again in this life, or could not be
 		looked   map[uint64]bool      // hot files searched in this life for records that their packs lack
@@ -67,6 +68,7 @@ type core struct {
 
 func newCore(cfg Config) *core {
 	co := &core{cfg: cfg, dates: notes.OpenClock(cfg.FS, cfg.Retain.Now), stop: make(chan struct{}), ids: make(chan struct{}, 1)}
+	co.mu.rescued = map[uint64]bool{}
 	co.mu.uncut, co.mu.recut, co.mu.looked = map[uint64]uncutFile{}, map[uint64]bool{}, map[uint64]bool{}
 	co.mu.harmed, co.mu.unlisted, co.mu.refills = map[uint64]bool{}, map[uint64]bool{}, map[uint64]bool{}
 	co.further.Store(MostUncut)

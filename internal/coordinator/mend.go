@@ -38,6 +38,7 @@ func (c *Coordinator) LookAgain(from Source, objects bool) {
 	c.mu.Lock()
 	clear(c.mu.looked)
 	clear(c.mu.refills)
+	clear(c.mu.rescued)
 	c.mu.asked, c.mu.objects = true, objects
 	clear(c.mu.uncut)
 	c.mu.source = from
@@ -89,12 +90,10 @@ func (co *core) toRefill(cat *catalog.Catalog) uint64 {
 			return pack
 		}
 	}
-	if co.mu.source == nil || !cat.Lacking() {
-		return 0
-	}
-	for pack := range cat.PackIDs() {
+	for _, pack := range cat.LackingPacks() {
 		open, givenUp := cat.MissingIn(pack)
-		if len(open)+len(givenUp) > 0 && !co.mu.refills[pack] && (len(open) == 0 || !cat.Weight(pack).Hot) {
+		asks := co.mu.source != nil && len(open)+len(givenUp) > 0 && (len(open) == 0 || !cat.Weight(pack).Hot)
+		if asks && !co.mu.refills[pack] || !co.mu.rescued[pack] && co.mover.Tail.Rescued(open) {
 			return pack
 		}
 	}
@@ -137,9 +136,16 @@ func (co *core) mends(pack uint64) (end func()) {
 	return func() { set(false) }
 }
 
-func (co *core) source() Source {
+// source returns the source for the records that a pack lacks, nil for none. The tail of the bucket comes first.
+func (co *core) source(pack uint64) Source {
+	var open []catalog.Range
+	co.cfg.Ledger.Read(func(cat *catalog.Catalog) { open, _ = cat.MissingIn(pack) })
 	co.mu.Lock()
 	defer co.mu.Unlock()
+	if !co.mu.rescued[pack] && co.mover.Tail.Rescued(open) {
+		co.mu.rescued[pack] = true
+		return co.mover.Tail.Records
+	}
 	return co.mu.source
 }
 
@@ -229,7 +235,7 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 	if ct.mendsTable(was) {
 		return ct.mover.RemoveIfGivenUp(was)
 	}
-	k := packer{c: ct, file: f, from: ct.source()}
+	k := packer{c: ct, file: f, from: ct.source(was)}
 	var last uint64
 	var p catalog.PackState
 	defer func() { ct.mendLater(p.File, was, err) }()
@@ -332,6 +338,7 @@ func (ct *cutter) mendLater(file, pack uint64, err error) {
 	defer ct.mu.Unlock()
 	delete(ct.mu.looked, file)
 	delete(ct.mu.refills, pack)
+	delete(ct.mu.rescued, pack)
 }
 
 // remake writes a pack that replaces p. name is the file or object that is read. last is the last decision that was

@@ -131,8 +131,8 @@ func (o *owner) beginAdopting() bool {
 // takeBack takes the bucket from its present owner, and ships the whole catalog.
 func (o *owner) takeBack(claim, epoch uint64) error {
 	o.Bucket.Head.Lacks(o.Copies.missing())
-	cat, at := o.tells(claim)
-	if err := o.Journal.WaitDecided(o.ctx, at.Seq); err != nil {
+	cat, at, err := o.tells(claim)
+	if err != nil {
 		return err
 	}
 	if err := o.Bucket.Head.Adopt(o.ctx, claim, epoch, at.Seq, catalog.EncodeSnapshot(nil, cat, at, o.Store)); err != nil {

@@ -77,12 +77,12 @@ func (cs *Copies) owesLocked(c *catalog.Catalog) uint64 { return max(c.Owed(), c
 func (o *owner) ship() error {
 	o.Bucket.Head.Lacks(o.Copies.missing())
 	uploads := o.decided() // this ship includes them
-	cat, at := o.tells(o.taking)
-	if err := o.Journal.WaitDecided(o.ctx, at.Seq); err != nil {
+	cat, at, err := o.tells(o.taking)
+	if err != nil {
 		return err
 	}
 	first, last := o.Shipped()+1, at.Seq
-	err := cold.ErrWantsSnapshot
+	err = cold.ErrWantsSnapshot
 	if decisions, _, whole := o.Ledger.Since(first); whole && first <= last && !o.renews() {
 		err = o.Bucket.Head.ShipDecisions(o.ctx, first, decisions[:last+1-first])
 	}

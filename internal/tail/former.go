@@ -3,7 +3,6 @@ package tail
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 
@@ -27,7 +26,7 @@ func (w *Writer) Inherit(ctx context.Context, c cold.Chain, taken bool) (strange
 		return "", err
 	}
 	defer give()
-	b := Bucket{Objects: w.packs.Objects(), Patiently: w.packs.Patiently}
+	b := w.bucket()
 	l, err := b.List(ctx, c)
 	if err != nil {
 		return "", err
@@ -36,7 +35,7 @@ func (w *Writer) Inherit(ctx context.Context, c cold.Chain, taken bool) (strange
 	if l.End > l.First {
 		p, err := b.Get(ctx, c.Claim, l.End-1)
 		switch {
-		case errors.Is(err, cold.ErrDamaged), errors.As(err, new(*AbsentError)):
+		case isLost(err):
 			end, _ := w.journal.FirstPlaces()
 			f.place = end - 1 // no record of an earlier life is later
 		case err != nil:
@@ -55,6 +54,7 @@ func (w *Writer) Inherit(ctx context.Context, c cold.Chain, taken bool) (strange
 	w.at, w.pending = journal.Reach{}, nil
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.mu.rescue = rescue{}
 	w.mu.former, w.mu.chain, w.mu.links, w.mu.has, w.mu.sure = f, cold.Chain{}, nil, nil, link{}
 	return strange, nil
 }
@@ -92,7 +92,7 @@ func (w *Writer) Recall(ctx context.Context, h *cold.Head) error {
 	if known || h.Chain.Claim == 0 || h.Chain.Claim == w.head.State().Claim {
 		return nil
 	}
-	b, records := Bucket{Objects: w.packs.Objects(), Patiently: w.packs.Patiently}, map[uint32]span{}
+	b, records := w.bucket(), map[uint32]span{}
 	listing, err := b.List(ctx, h.Chain)
 	if err == nil {
 		_, err = b.Read(ctx, listing, func(p *Piece) error {
@@ -106,7 +106,7 @@ func (w *Writer) Recall(ctx context.Context, h *cold.Head) error {
 			return nil
 		})
 	}
-	if err != nil && !errors.Is(err, cold.ErrDamaged) && !errors.As(err, new(*AbsentError)) {
+	if err != nil && !isLost(err) {
 		return err
 	}
 	if h.Chain.End == 0 { // a piece that was put after a takeover does not count

@@ -17,6 +17,7 @@ type Sequel struct {
 	Lenient bool
 	// Decided is called with each decision that Add applies. It may be nil.
 	Decided func(catalog.Decision)
+	Gaps    *Gaps // takes the records that lie before the last pack and in none; without it they are left out
 
 	Place   uint64          // of the newest record in the pieces so far
 	Streams map[uint32]*Run // the records that were added, by the ordinal of their stream
@@ -39,6 +40,9 @@ func (s *Sequel) Add(p *Piece, records func(fr *segment.Frame, frame []byte) err
 		}
 		if fr.Kind != segment.KindData {
 			return nil
+		}
+		if taken, err := s.Gaps.takes(s.Catalog, p.File, w); taken {
+			return err
 		}
 		if counts, err := s.continues(fr); !counts {
 			return err

@@ -61,7 +61,8 @@ type Writer struct {
 		recalled map[uint32]span // those of an earlier life's chain; nil until Recall has read them
 		deleted  uint64          // how many objects of this chain are gone
 		floor    uint64          // no byte of an earlier hot file may be put
-		doubted  []cold.Object   // superfluous objects that may yet arrive
+		rescue   rescue
+		doubted  []cold.Object // superfluous objects that may yet arrive
 	}
 }
 
@@ -197,13 +198,13 @@ func (w *Writer) Chain(claim, reach, decided uint64) cold.Chain {
 	switch {
 	case c.Claim == claim:
 		for _, l := range w.mu.links {
-			if l.place > reach || l.decided > decided {
+			if l.place > reach || l.decided > decided || w.mu.rescue.needs(l) {
 				break
 			}
 			c.First = l.name + 1
 		}
 		return c
-	case f.place > reach:
+	case f.place > reach, f.Claim != 0 && w.mu.rescue.has(w.mu.rescue.wanted):
 		return f.Chain
 	case f.Claim != 0 || w.mu.wanted:
 		return cold.Chain{Claim: claim, First: 1}

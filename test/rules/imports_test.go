@@ -80,6 +80,7 @@ var importTable = map[string]row{
 		code: []string{
 			"internal/ledger", "internal/journal", "internal/catalog", "internal/segment", "internal/tier/cold", "object",
 			"internal/mark", "internal/ctxerr", "github.com/klauspost/compress/zstd",
+			"internal/fsys", "internal/packs", "internal/tier/warm",
 		},
 	},
 	"internal/shipped": {
