@@ -46,7 +46,9 @@ type ForgetOptions struct {
 //
 // An upload that was interrupted, as by a kill, may still arrive in the bucket for two minutes. Forget blocks it with
 // an empty object under the same key, which is deleted later. Forget waits out the two minutes only in a bucket where
-// deleted objects keep their keys (object.Probe.MarksCount).
+// deleted objects keep their keys (object.Probe.MarksCount), and after a takeover or a restore: the keys of the former
+// owner's last puts are not known. Packs in the bucket that the store does not know may hold the records too. Forget
+// deletes those from before a takeover, and names the others in a *RemainsError.
 func (s *Store) Forget(ctx context.Context, name string, o ForgetOptions) error {
 	if err := inTurn(ctx, &s); err != nil {
 		return err
@@ -129,7 +131,10 @@ func (s *Store) removeCopies(ctx context.Context, before map[uint32]uint64) erro
 			return &RemainsError{Files: strays, Err: errStray}
 		}
 		if err == nil {
-			return s.uploads.clearTail(ctx)
+			if err = s.uploads.clearTail(ctx); err == nil {
+				err = s.uploads.clearStrays(ctx)
+			}
+			return err
 		}
 		var left *RemainsError
 		if !errors.As(err, &left) || len(left.Objects) > 0 || len(left.Files) >= most {

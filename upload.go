@@ -110,6 +110,38 @@ func (u *uploads) clearTail(ctx context.Context) error {
 	}
 }
 
+// clearStrays removes the packs and snapshots that a former owner has put into the bucket without telling of them. It
+// names other unknown packs, which it may not remove.
+func (u *uploads) clearStrays(ctx context.Context) error {
+	for claimed := false; u != nil; {
+		if u.store.ledger.Read(func(c *catalog.Catalog) { claimed = c.Claim() != 0 }); !claimed {
+			return nil
+		}
+		left, until, err := u.mover.Strays(ctx)
+		switch {
+		case err != nil:
+		case len(left) > 0:
+			err = errUnknownObjects
+		case until.IsZero():
+			return nil
+		default:
+			select {
+			case <-time.After(time.Until(until)):
+				continue
+			case <-u.done.Reached(math.MaxUint64):
+				return ErrClosed
+			case <-ctx.Done():
+				left, err = []string{"packs/"}, ctxerr.Error(ctx)
+			}
+		}
+		return &RemainsError{Objects: left, Until: until, Err: translate(err)}
+	}
+	return nil
+}
+
+var errUnknownObjects = errors.New("aof: another copy of this store has put these objects, and it is not known " +
+	"what they hold; delete them once that copy is of no use any more")
+
 // sealed returns when all files that are sealed by now are in the bucket, and their decisions are shipped. passed
 // has the errors of the files and packs that were skipped; they do not hold up the others.
 func (u *uploads) sealed(ctx context.Context) (passed []error, err error) {
@@ -170,7 +202,10 @@ func (s *Store) uploadErr() error {
 // the store writes the snapshot again. Without CheckBucket, the store notices such trouble only when it has something
 // to upload, which can be weeks later. The result is also in Stats, as UploadErr and BucketSeen.
 //
-// A check costs two small requests, and its result is reused: a success for two minutes, a failure for one. If a call
+// If the tail of the bucket has lost an object, the store uploads packs in its place.
+//
+// A check costs two small requests, and two more if there is a tail.
+// Its result is reused: a success for two minutes, a failure for one. If a call
 // comes within twelve seconds of the previous one, as from a caller that polls for a change, results are reused for
 // only ten seconds, and failed work is retried too. So a monitor may call CheckBucket each time before it reads Stats.
 // If ctx has ended, CheckBucket does not wait, and the result appears in Stats later. Without a bucket it returns nil.
@@ -181,6 +216,7 @@ func (s *Store) CheckBucket(ctx context.Context) error {
 	var err error
 	if m := s.coordinator.Mover(); m != nil {
 		err = m.Visit(ctx)
+		s.uploads.mendTail()
 	}
 	if s.use(context.Background()) != nil {
 		return ErrClosed

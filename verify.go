@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,14 +56,17 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 		s.journal.FilesMayBeFree()
 	}
 	s.view.reportTail(rep, o.Streams)
+	if err := verifyTail(ctx, s.locator, s.uploads, o, rep); err != nil {
+		return nil, cmp.Or(s.use(ctx), err)
+	}
 	return rep, nil
 }
 
 // MissingObjects lists the bucket, and returns the objects that the store needs but that are missing, or have another
 // size. It takes one request for a thousand objects and reads no pack; Verify with VerifyOptions.Cold reads them all.
 // MissingObjects does read the head of the bucket and its snapshot, with which a restore begins. A missing snapshot,
-// and missing objects whose packs are on the disk, are uploaded again; Upload waits for that. For the head, see
-// AdoptBucket.
+// and missing objects whose packs are on the disk, are uploaded again; Upload waits for that. Packs take the
+// place of a tail that has lost an object. For the head, see AdoptBucket.
 func (s *Store) MissingObjects(ctx context.Context) ([]MissingObject, error) {
 	if f := s.follower; f != nil && s == f.front {
 		return onLife(ctx, f, func(life *Store) ([]MissingObject, error) { return life.MissingObjects(ctx) })
@@ -70,7 +74,7 @@ func (s *Store) MissingObjects(ctx context.Context) ([]MissingObject, error) {
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
-	missing, objects, err := missingFrom(ctx, s.locator)
+	missing, objects, err := missingFrom(ctx, s.locator, s.uploads)
 	if closed := s.use(ctx); err != nil && closed != nil {
 		return nil, closed
 	}
@@ -85,13 +89,17 @@ func (s *Store) MissingObjects(ctx context.Context) ([]MissingObject, error) {
 }
 
 // missingFrom returns the packs that the bucket lacks. Its second result lists their objects, plus the head or snapshot
-// if that cannot be read.
-func missingFrom(ctx context.Context, loc *locator.Locator) ([]cold.Missing, []MissingObject, error) {
+// if that cannot be read, and the lost objects of the tail. u is nil for a view.
+func missingFrom(ctx context.Context, loc *locator.Locator, u *uploads) ([]cold.Missing, []MissingObject, error) {
 	missing, err := loc.Missing(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	objects := missingObjects(missing)
+	lost, err := lostInTail(ctx, loc, u, false)
+	if objects = append(objects, lost...); err != nil {
+		return missing, objects, err
+	}
 	broken, err := loc.Broken(ctx)
 	if broken != nil {
 		objects = append(objects, MissingObject(*broken))
@@ -99,13 +107,13 @@ func missingFrom(ctx context.Context, loc *locator.Locator) ([]cold.Missing, []M
 	return missing, objects, err
 }
 
-// renews reports whether file is the bucket's head or one of its snapshots. For a snapshot, it asks the mover to write
-// it again. The mover tracks when damage to these objects is over, so Damaged does not list them.
+// renews reports whether file is the bucket's head, a snapshot, or in its tail. It has the last two
+// replaced. The mover tracks when damage to these objects is over, so Damaged does not list them.
 func (s *Store) renews(file string) bool {
 	if m := s.coordinator.Mover(); m != nil && cold.IsSnapshot(file) {
 		m.Loses(file)
 	}
-	return cold.IsSnapshot(file) || cold.IsHead(file)
+	return cold.IsSnapshot(file) || cold.IsHead(file) || s.uploads.losesTail(file)
 }
 
 // beginning verifies the head of the bucket and its snapshot, with which a restore begins.

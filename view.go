@@ -253,7 +253,7 @@ func (v *View) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 		v.events.damage(KnownDamage{Damage: d}, v.events.emit)
 	}
 	v.reportTail(rep, o.Streams)
-	return rep, nil
+	return rep, verifyTail(ctx, v.loaded.locator, nil, o, rep)
 }
 
 // confirm drops the damage in files and objects that are no longer part of the store: a running program may remove
@@ -287,7 +287,7 @@ func (v *View) parts() map[string]bool {
 // MissingObjects is Store.MissingObjects for the view, and uploads nothing.
 // Objects that the running program has just erased can be among them; call Inspect again then.
 func (v *View) MissingObjects(ctx context.Context) ([]MissingObject, error) {
-	_, objects, err := missingFrom(ctx, v.loaded.locator)
+	_, objects, err := missingFrom(ctx, v.loaded.locator, nil)
 	return objects, translate(err)
 }
 

@@ -31,6 +31,7 @@ as: root may write where that user may not.
 
 With --json, step is the first step that failed, advice is what to do about it, and
 problem is the answer of the bucket. All three are absent if everything works.
+stale is there if the old object was shown after it had been replaced, as by a cache.
 marks_count is there if the server creates nothing where an object was deleted, as some
 do in a bucket that keeps versions. A store gets along with that:
   {"url":"s3://b/p","ok":false,"write":true,"read":true,"if_absent":true,
@@ -53,6 +54,7 @@ type probeReport struct {
 	Checksum bool   `json:"checksum"`
 	Delete   bool   `json:"delete"`
 	Marks    bool   `json:"marks_count,omitempty"`
+	Stale    bool   `json:"stale,omitempty"`
 	Step     string `json:"step,omitempty"`
 	Advice   string `json:"advice,omitempty"`
 	Problem  string `json:"problem,omitempty"`
@@ -103,6 +105,7 @@ func (a *app) probed(url string, found object.Probe) error {
 	report := probeReport{
 		URL: url, OK: found.OK(), Write: found.Write, Read: found.Read, IfAbsent: found.IfAbsent, IfMatch: found.IfMatch,
 		Checksum: found.Checksum, Delete: found.Delete, Marks: found.MarksCount, Step: found.Step, Advice: found.Advice,
+		Stale: found.Stale,
 	}
 	if found.Err != nil {
 		report.Problem = plain(found.Err)
@@ -119,7 +122,10 @@ func (r *probeReport) text(w io.Writer) {
 	for _, s := range []struct {
 		name string
 		does bool
-	}{{"write", r.Write}, {"read", r.Read}, {"if absent", r.IfAbsent}, {"if match", r.IfMatch}, {"checksum", r.Checksum}, {"delete", r.Delete}} {
+	}{
+		{"write", r.Write}, {"read", r.Read}, {"if absent", r.IfAbsent}, {"if match", r.IfMatch},
+		{"fresh", r.Read && r.IfMatch && !r.Stale && r.Step != "fresh"}, {"checksum", r.Checksum}, {"delete", r.Delete},
+	} {
 		if s.does {
 			rows = append(rows, s.name+"\tyes")
 			continue

@@ -47,6 +47,7 @@ If records before the last one of their stream are missing, because they were da
 they were uploaded, restore names them, and the exit code is 1 unless they were given up.
 What was appended after the last upload is not known to the bucket, and not named.
 
+The newest records come from the tail of the bucket to the disk: from_tail counts them.
 With --json, last is the newest restored record of a stream, newest is its time, has is
 -1 for an object that does not exist, and lost is how many decisions are lost because the
 newest catalog snapshot is:
@@ -55,7 +56,7 @@ newest catalog snapshot is:
    "newest":"TIME"}],
    "missing":[{"key":"packs/...","want":4096,"has":-1}],
    "lacks":[{"stream":"s","id":1,"first":4,"last":5,"file":"journal/...","given_up":false}],
-   "unknown":0,"unknown_bytes":0}`,
+   "from_tail":2,"unknown":0,"unknown_bytes":0}`,
 		Example: "  aof restore --from s3://backups/orders --dir ./orders\n  aof restore --from s3://backups/orders --dry-run\n  aof restore --from file:///mnt/bucket --dir ./orders --json",
 		Args:    arguments(0, 0, "no argument"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -81,6 +82,7 @@ type restoreReport struct {
 	Epoch        uint64           `json:"epoch"`
 	Packs        int              `json:"packs"`
 	Bytes        int64            `json:"bytes"`
+	FromTail     uint64           `json:"from_tail"`
 	Streams      []restoredStream `json:"streams"`
 	Missing      []missingObject  `json:"missing"`
 	Lacks        []lackedRecords  `json:"lacks"`
@@ -171,6 +173,7 @@ func (a *app) restore(ctx context.Context, from string, o *aof.RestoreOptions) e
 	report := restoreReport{
 		Store: r.Store, Decisions: r.Decisions, Lost: r.Lost, Epoch: r.Epoch, Packs: r.Packs, Bytes: r.Bytes,
 		Streams: []restoredStream{}, Missing: []missingObject{}, Unknown: r.Unknown, UnknownBytes: r.UnknownBytes,
+		FromTail: r.FromTail,
 	}
 	if !o.DryRun {
 		report.lacking = lackingFiles(a.dir)
@@ -252,6 +255,9 @@ func (r restoreReport) text(a *app, w io.Writer) {
 		table(w, rows...)
 	}
 	what := fmt.Sprintf("%s, %s in the bucket in %s", plural(len(r.Streams), "stream", "streams"), sizeCell(r.Bytes), plural(r.Packs, "pack", "packs"))
+	if r.FromTail > 0 {
+		what += ", and " + plural(r.FromTail, "record") + " in its tail"
+	}
 	if r.Dir == "" {
 		fmt.Fprintf(w, "%s would be restored; nothing was changed\n", what)
 	} else {
@@ -260,14 +266,22 @@ func (r restoreReport) text(a *app, w io.Writer) {
 	if r.Lost > 0 {
 		fmt.Fprintf(w, "the newest snapshot is lost: each stream is as it was before the last %s\n", plural(r.Lost, "decision"))
 	}
-	if len(r.Missing) > 0 {
-		fmt.Fprintf(w, "%s is damage to whoever reads it\n", plural(len(r.Missing), "object is missing: what lay in it", "objects are missing: what lay in them"))
+	packs := len(r.Missing)
+	if at := slices.IndexFunc(r.Missing, func(o missingObject) bool { return isTail(o.Key) }); at >= 0 {
+		packs--
+		fmt.Fprintf(w, "%s is missing or damaged: its records and all later ones are left out\n", r.Missing[at].Key)
+	}
+	if packs > 0 {
+		fmt.Fprintf(w, "%s is damage to whoever reads it\n", plural(packs, "object is missing: what lay in it", "objects are missing: what lay in them"))
 	}
 	lackedText(w, r.Lacks)
 	if r.Unknown > 0 {
 		fmt.Fprintf(w, "%s, %s: they are left alone\n", plural(r.Unknown, "object is not known", "objects are not known"), sizeCell(r.UnknownBytes))
 	}
 }
+
+// isTail reports whether a key is that of an object in the tail of a bucket.
+func isTail(key string) bool { return strings.HasPrefix(key, "tail/") }
 
 // missingText names objects that are missing, eight at most.
 func missingText(objects []aof.MissingObject) string {

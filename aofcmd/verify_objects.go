@@ -67,6 +67,8 @@ func (a *app) listObjects(ctx context.Context) (report objectsReport, err error)
 func (r objectsReport) text(w io.Writer) {
 	for _, o := range r.Missing {
 		switch {
+		case isTail(o.Key):
+			fmt.Fprintf(w, "missing, cut or archived: %s; a restore would end there\n", o.Key)
 		case o.Has == o.Want:
 			fmt.Fprintf(w, "damaged: %s\n", o.Key)
 		case o.Want == 0:
@@ -92,6 +94,8 @@ func wayOut(key string) string {
 	switch {
 	case strings.HasPrefix(key, "snapshots/"):
 		return "nothing can be restored from the bucket until `aof upload` has written its snapshot again"
+	case isTail(key):
+		return "a restore lacks the newest records until `aof upload` has put them into the bucket as packs"
 	case key == "owner":
 		return "nothing can be restored from the bucket without its object `owner`: remove it if it is there, and `aof upload --adopt` writes it anew"
 	}

@@ -27,7 +27,11 @@ type Probe struct {
 	// read. So do some servers in a bucket that keeps versions. A log gets along with that, so OK does not ask for it.
 	MarksCount bool
 
-	Step   string // the first of "write", "read", "if absent", "if match", "checksum", "delete" that failed; "" if none did
+	// Stale says that a get or a head has shown the old object after a put had replaced it. That fails the step "fresh".
+	Stale bool
+
+	// Step is the first of "write", "read", "if absent", "if match", "fresh", "checksum", "delete" that failed, or "".
+	Step   string
 	Err    error  // the error there; nil if the store reported success but did something else
 	Advice string // what to do about it
 }
@@ -99,6 +103,7 @@ func (p *prober) all() (Probe, error) {
 		{"read", &p.found.Read, p.read},
 		{"if absent", &p.found.IfAbsent, p.ifAbsent},
 		{"if match", &p.found.IfMatch, p.ifMatch},
+		{"fresh", new(bool), p.fresh},
 		{"checksum", &p.found.Checksum, p.checksum},
 		{"delete", &p.found.Delete, p.delete},
 	} {
@@ -123,11 +128,15 @@ type prober struct {
 	ctx     context.Context
 	store   Store
 	key     string
-	body    []byte // what is to be read
-	version string // of what was put last
-	made    int    // how many of those that put it at once were told that they did
-	sums    bool   // the store tells of its checksum
-	found   Probe
+	body    []byte   // what is to be read
+	version string   // of what was put last
+	made    int      // how many of those that put it at once were told that they did
+	sums    bool     // the store tells of its checksum
+	old     struct { // the answers for the first object
+		body    []byte
+		version string
+	}
+	found Probe
 }
 
 // text is a content that no other object has, so that no two versions are the same.
@@ -231,8 +240,27 @@ func (p *prober) read() (string, error) {
 	if !bytes.Equal(got, p.body) || !bytes.Equal(part, p.body[2:7]) {
 		return "the object that was read is not the one that was put: something between this machine and the store changes or caches answers", nil
 	}
-	p.sums = info.HasChecksum
-	return "", nil
+	p.sums, p.old.body = info.HasChecksum, got
+	info, err = p.store.Head(p.ctx, p.key) // a cache keeps this answer too
+	p.old.version = info.Version
+	return "", err
+}
+
+// fresh looks whether the answers for a replaced object are still the old ones.
+func (p *prober) fresh() (string, error) {
+	if !p.found.Read || !p.found.IfMatch {
+		return "", nil
+	}
+	info, err := p.store.Head(p.ctx, p.key)
+	if err != nil {
+		return "", err
+	}
+	got, _, err := ReadAll(p.ctx, p.store, p.key, int64(len(p.old.body)))
+	if p.found.Stale = info.Version == p.old.version || bytes.Equal(got, p.old.body); !p.found.Stale {
+		return "", err
+	}
+	return "the old object was shown after it had been replaced: switch off the cache of the proxy, or use a server with " +
+		"consistent reads; a log uploads nothing to this one, because it would not notice a takeover", nil
 }
 
 func (p *prober) ifAbsent() (string, error) {

@@ -7,8 +7,8 @@
 //
 // # Concurrency
 //
-// Three goroutines make one request each at a time: see porters. A fourth deletes objects of the tail. Their shared
-// state is in memo, under one mutex that is taken inside the ledger's.
+// Three goroutines make one request each at a time: see porters. Two more delete objects: those of the tail, and
+// strays. Their shared state is in memo, under one mutex that is taken inside the ledger's.
 // Code that plans a removal calls the methods of Copies and Evictor.
 package mover
 
@@ -119,6 +119,7 @@ func (m *Mover) Start() {
 		m.workers.Go(func() { m.work(&porters[i]) })
 	}
 	m.workers.Go(func() { m.Tail.Run(m.ctx) })
+	m.workers.Go(m.sweepStrays)
 }
 
 // Stop cancels the running requests and waits for the goroutines. The next life finds out whether these requests took

@@ -164,6 +164,9 @@ func (o *owner) visit() error {
 	if err == nil {
 		err = o.Bucket.Head.HasSnapshot(o.ctx)
 	}
+	if err == nil {
+		_ = o.Tail.Check(o.ctx) // credentials that may not list still reach the bucket
+	}
 	if errors.Is(err, cold.ErrWantsSnapshot) {
 		o.Journal.GetReady() // a snapshot is shipped next, and taking the bucket needs a decision
 		return nil

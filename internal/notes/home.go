@@ -32,6 +32,8 @@ type Home struct {
 	fs  fsys.FS
 	now func() time.Time
 
+	replaced time.Time // Untold.At, by the steady clock
+
 	mu struct {
 		sync.Mutex
 		state   state
@@ -47,6 +49,7 @@ type state struct {
 	Place   fsys.Identity `json:"place"`
 	Foreign uint64        `json:"foreign,omitempty"` // objects under claims up to this one were put from another place
 	Copied  time.Time     `json:"copied,omitzero"`   // when the directory was found to be another one
+	Untold  Untold        `json:"untold,omitzero"`
 	Waiting *waiting      `json:"waiting,omitempty"`
 	Landing *landing      `json:"landing,omitempty"`
 	Written time.Time     `json:"written,omitzero"` // when the file was; zero where a version wrote it that did not measure, and believed the clock
@@ -134,7 +137,9 @@ func OpenHome(fsy fsys.FS, claim uint64, now func() time.Time) *Home {
 		h.mu.came = s.Place.Left(here)
 	case claim != 0:
 		h.mu.came = "a place that is not known"
+		s.Untold.At = now()
 	}
+	h.replaced = time.Now().Add(-max(0, now().Sub(s.Untold.At)))
 	if h.mu.came != "" {
 		s.Foreign = max(s.Foreign, claim)
 		if s.Place.Directory != here.Directory || !found {
@@ -148,8 +153,8 @@ func OpenHome(fsy fsys.FS, claim uint64, now func() time.Time) *Home {
 }
 
 // Settle notes that a store which is about to be restored in fsy is the only one in use: it was never elsewhere.
-func Settle(fsy fsys.FS, now func() time.Time) error {
-	return (&Home{fs: fsy, now: now}).write(state{Place: fsy.Where()})
+func Settle(fsy fsys.FS, now func() time.Time, u Untold) error {
+	return (&Home{fs: fsy, now: now}).write(state{Place: fsy.Where(), Untold: u})
 }
 
 // Came says what differs from where the store was, "" if nothing does. The second time it says nothing.

@@ -62,6 +62,7 @@ type Writer struct {
 		deleted  uint64          // how many objects of this chain are gone
 		floor    uint64          // no byte of an earlier hot file may be put
 		rescue   rescue
+		lost     cold.Object   // the first object of a chain that cannot be read
 		doubted  []cold.Object // superfluous objects that may yet arrive
 	}
 }
@@ -70,7 +71,8 @@ type Writer struct {
 type link struct {
 	name, file     uint64
 	place, decided uint64
-	bytes          int
+	bytes          int   // of its frames
+	size           int64 // of its object; 0 until that is confirmed
 	records        map[uint32]span
 }
 
@@ -117,7 +119,7 @@ func (w *Writer) Flush(ctx context.Context, told *catalog.Catalog) error {
 	w.mu.wanted = true
 	chain, floor, settled := w.mu.chain, w.mu.floor, len(w.mu.links) == 0
 	w.mu.Unlock()
-	if told == nil || state.Claim == 0 || chain.Claim != state.Claim {
+	if told == nil || state.Claim == 0 || chain.Claim != state.Claim || w.Broken() {
 		return ErrPacksFirst
 	}
 	if settled {
@@ -162,10 +164,17 @@ func (w *Writer) put(ctx context.Context, claim uint64) error {
 	case put != nil:
 		return refusal(ctx, put)
 	}
+	size := int64(len(w.pending))
 	w.pending = nil
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.mu.sure = l; l.name >= w.mu.chain.First {
+	if n := len(w.mu.links); n > 0 {
+		w.mu.links[n-1].size = size
+	}
+	if w.mu.sure = l; !w.reachedLocked(l) {
+		return ErrPacksFirst
+	}
+	if l.name >= w.mu.chain.First {
 		for ordinal, s := range l.records {
 			extend(w.mu.has, ordinal, s)
 		}
@@ -222,20 +231,14 @@ func (w *Writer) Told(h *cold.Head) {
 	if h.Chain.Claim != w.mu.chain.Claim {
 		w.mu.links, w.mu.last, w.mu.sure, w.mu.deleted = nil, link{}, link{}, 0
 	}
-	w.mu.chain, w.mu.has = h.Chain, map[uint32]span{}
+	w.mu.chain = h.Chain
 	w.mu.links = slices.DeleteFunc(w.mu.links, func(l link) bool {
 		if o := cold.TailObject(h.Claim, l.name); l.name < h.Chain.First && l.name > w.mu.sure.name {
 			w.mu.doubted = append(w.mu.doubted, o)
 		}
 		return l.name < h.Chain.First
 	})
-	for _, l := range w.mu.links {
-		for ordinal, s := range l.records {
-			if l.name <= w.mu.sure.name {
-				extend(w.mu.has, ordinal, s)
-			}
-		}
-	}
+	w.countLocked()
 	w.told.Advance(w.told.At() + 1)
 }
 
@@ -255,6 +258,9 @@ func (w *Writer) Has(ordinal uint32) (first, last uint64) {
 func (w *Writer) Reach() (place, decided uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if !w.reachedLocked(w.mu.sure) {
+		return 0, 0
+	}
 	return w.mu.sure.place, w.mu.sure.decided
 }
 

@@ -25,8 +25,9 @@ const (
 )
 
 // Probe tests the bucket, and returns its findings and their consequences. ErrUnavailable says that the bucket cannot
-// be reached, written or read, or does not honour the conditions of a put. Then it must not be changed: if two stores
-// took themselves for its owner, each could delete the other's last copies. A later probe may succeed.
+// be reached, written or read, gives old answers, or does not honour the conditions of a put. Then it must not be
+// changed: if two stores took themselves for its owner, each could delete the other's last copies.
+// A later probe may succeed.
 //
 // If the bucket accepts bytes that do not match their checksum, its checksums are ignored from then on, and objects are
 // read back after their puts.
@@ -62,7 +63,7 @@ func (t *Tier) Probe(ctx context.Context) (found string, err error) {
 }
 
 // reliable reports whether a bucket with this probe result may be changed.
-func reliable(p object.Probe) bool { return p.Write && p.Read && p.IfAbsent && p.IfMatch }
+func reliable(p object.Probe) bool { return p.Write && p.Read && p.IfAbsent && p.IfMatch && !p.Stale }
 
 // conclude describes the consequences of a reliable bucket's probe result.
 func conclude(p object.Probe) string {

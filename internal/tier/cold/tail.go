@@ -30,6 +30,14 @@ func (o Object) Key() string {
 	return Key(o.Claim, o.Pack)
 }
 
+// ParseTail returns the object of the tail that has a key, and false for any other key.
+func ParseTail(key string) (Object, bool) {
+	var claim, name uint64
+	_, _ = fmt.Sscanf(key, tailFormat, &claim, &name) // another key fails the comparison
+	o := TailObject(claim, name)
+	return o, o.Key() == key
+}
+
 // Listed is an object that a listing has shown.
 type Listed struct {
 	Object
@@ -46,9 +54,7 @@ func ListTail(ctx context.Context, objects object.Store, claim uint64) (all []Li
 		if err != nil {
 			return nil, fmt.Errorf("list the tail in the bucket: %w", err)
 		}
-		var claim, name uint64
-		_, _ = fmt.Sscanf(info.Key, tailFormat, &claim, &name) // another key fails the comparison
-		if o := TailObject(claim, name); o.Key() == info.Key {
+		if o, is := ParseTail(info.Key); is {
 			all = append(all, Listed{o, info.Size})
 		}
 	}
