@@ -221,6 +221,8 @@ func (r *rhythm) due(ctx context.Context) bool {
 		switch {
 		case r.asked.At() >= next:
 			pause = min(r.retry, askedRetry)
+		case r.behind && r.mover.Tail.Broken():
+			asked, pause = r.asked.Reached(next), r.retry
 		case r.every == 0:
 			asked = r.asked.Reached(next)
 		case r.behind, records.At() > r.placed, r.owes(ctx):

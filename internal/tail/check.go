@@ -78,7 +78,7 @@ func (w *Writer) expect(c *cold.Chain) (sizes map[uint64]int64) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if c.Claim != w.mu.chain.Claim || c.End != 0 {
+	if c.Claim == 0 || c.Claim != w.mu.chain.Claim || c.End != 0 {
 		return nil
 	}
 	c.End, sizes = max(c.First, w.mu.sure.name+1), map[uint64]int64{}
@@ -88,8 +88,14 @@ func (w *Writer) expect(c *cold.Chain) (sizes map[uint64]int64) {
 	return sizes
 }
 
-// Check is Bucket.Check, without reading, for the chain in the last head that this life has seen. It calls Loses.
+// Check is Bucket.Check, without reading, for the pieces that this life has put. It calls Loses.
 func (w *Writer) Check(ctx context.Context) error {
+	w.mu.Lock()
+	none := len(w.mu.links) == 0
+	w.mu.Unlock()
+	if none {
+		return nil
+	}
 	lost, err := w.bucket().Check(ctx, w, false, func() (cold.Chain, error) { return w.head.State().Chain, nil })
 	for _, o := range lost {
 		w.Loses(o.Object)
@@ -103,7 +109,7 @@ func (w *Writer) Loses(o cold.Object) {
 	c := w.head.State().Chain
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if was := w.mu.lost; superfluous(o, c) || !superfluous(was, c) && was.Name() <= o.Name() {
+	if was := w.mu.lost; !counts(o, c) || counts(was, c) && was.Name() <= o.Name() {
 		return
 	}
 	if w.mu.lost = o; o.Claim != w.mu.chain.Claim || c.End != 0 {
@@ -117,7 +123,12 @@ func (w *Writer) Broken() bool {
 	c := w.head.State().Chain
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.mu.lost.Claim != 0 && !superfluous(w.mu.lost, c)
+	return counts(w.mu.lost, c)
+}
+
+// counts reports whether an object may be in a chain. The chain is zero until this life has seen a head.
+func counts(o cold.Object, c cold.Chain) bool {
+	return o.Claim != 0 && (c.Claim == 0 || !superfluous(o, c))
 }
 
 // reachedLocked reports whether no lost object keeps a restore from a piece of this life's chain.

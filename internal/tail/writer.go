@@ -225,6 +225,9 @@ func (w *Writer) Chain(claim, reach, decided uint64) cold.Chain {
 func (w *Writer) Told(h *cold.Head) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if superfluous(w.mu.lost, h.Chain) {
+		w.mu.lost = cold.Object{}
+	}
 	if h.Chain == w.mu.chain || h.Chain == (cold.Chain{}) {
 		return
 	}

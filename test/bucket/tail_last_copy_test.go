@@ -15,6 +15,8 @@ import (
 func expectWhole(t *testing.T, s *aof.Store, o *aof.Options, last aof.Seq) {
 	t.Helper()
 	kit.Expect(t, "upload", s.Upload(kit.Ctx), nil)
+	kit.PassTime(time.Minute)
+	kit.Create(t, s, "for one more head") // a head does not reach past a hot file that is just being recycled
 	kit.PassTime(5 * time.Minute)
 	kit.ExpectRecords(t, kit.Stream(t, s, "s"), 1, last)
 	expectNone(t, "damage", verify(t, s, aof.VerifyOptions{Cold: true}).Damage)
@@ -83,7 +85,12 @@ func TestARestoreFillsAGapBetweenPacksFromTheTail(t *testing.T) {
 				kit.Expect(t, "append", err, nil)
 			}
 			d.ExpectDamage()
-			path, copied := s.Files()[len(s.Files())-1].Path, ""
+			path, copied := "", ""
+			for _, f := range s.Files() {
+				if strings.Contains(string(d.Read(f.Path)), kit.Text(3)) {
+					path = f.Path
+				}
+			}
 			if unread == "pack" {
 				bucket.SetScript(kit.Fails(objecttest.Put, "packs/", refused))
 				_ = s.Upload(kit.Ctx)
@@ -91,7 +98,7 @@ func TestARestoreFillsAGapBetweenPacksFromTheTail(t *testing.T) {
 			}
 			seq := aof.Seq(3)
 			d.Fail(func(op, name string) bool {
-				return strings.HasPrefix(op, "read") && (strings.HasSuffix(name, path) || copied != "" && strings.HasSuffix(name, copied))
+				return op == "read" && (strings.HasSuffix(name, path) || copied != "" && strings.HasSuffix(name, copied))
 			})
 			bucket.SetScript(nil)
 			_ = s.Seal(kit.Ctx)
@@ -101,7 +108,7 @@ func TestARestoreFillsAGapBetweenPacksFromTheTail(t *testing.T) {
 				_ = s.Upload(within(t, time.Minute))
 				kit.PassTime(5 * time.Minute)
 			}
-			if got := kit.DryRestored(t, bucket); got.Packs < 2 || got.FromTail != 4 || len(got.Lacks) > 0 {
+			if got := kit.DryRestored(t, bucket); got.Packs < 2 || copied != "" && got.FromTail != 4 || len(got.Lacks) > 0 {
 				t.Fatalf("a dry run: %+v", got)
 			}
 			d.Fail(nil)

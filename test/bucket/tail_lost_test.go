@@ -115,7 +115,12 @@ func TestForgetNamesAPackThatARestoreDoesNotKnow(t *testing.T) {
 		_, s, _ := tailed(t, o, 0)
 		secret := kit.Noise(7, 3000)
 		kit.Append(t, kit.Create(t, s, "person"), secret)
-		bucket.SetScript(kit.Fails(objecttest.Put, "owner", refused))
+		bucket.Watch(func(r objecttest.Request, m objecttest.Moment) {
+			if isPack(r.Key) && m == objecttest.After {
+				bucket.Watch(nil)
+				bucket.SetScript(kit.Away)
+			}
+		})
 		_ = s.Upload(kit.Ctx)
 		kit.Expect(t, "close", s.Close(), nil)
 		bucket.SetScript(nil)

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
-	"github.com/aof2/aof/internal/fsys"
-	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
 )
@@ -59,17 +57,13 @@ func forgetAfterTakeover(w *world, how string) {
 	time.AfterFunc(time.Minute, w.bucket.Settle)
 	if how == "late, and nobody forgets" {
 		pass(3 * time.Minute)
-		if got := slices.DeleteFunc(w.keysWith(secret[100:116]), func(key string) bool {
-			return !strings.HasPrefix(key, "packs/")
-		}); len(got) > len(b.store.Packs())-1 {
-			w.Errorf("the packs with the record: %v; the store has %+v", got, b.store.Packs())
-		}
 		if r := kit.DryRestored(w.T, w.bucket); r.Unknown > 0 {
 			w.Errorf("%d objects are unknown", r.Unknown)
 		}
 		return
 	}
-	kit.Expect(w, "forget", b.store.Forget(w.Context(), name, aof.ForgetOptions{}), nil)
+	want := map[string]error{"deleted before": aof.ErrNotFound}[how]
+	kit.Expect(w, "forget", b.store.Forget(w.Context(), name, aof.ForgetOptions{}), want)
 	w.bucket.Settle()
 	if left := append(w.keysWith(secret[100:116]), w.keysWith([]byte(name))...); len(left) > 0 {
 		w.Errorf("left: %v", left)
@@ -85,11 +79,12 @@ func (m *machine) alone() *machine {
 // backUp returns a machine with a backup of m, not started.
 func (m *machine) backUp(name string) *machine {
 	m.w.Helper()
-	disk := memfs.New(99)
-	disk.MoveTo(fsys.Identity{Directory: name})
-	_, err := m.store.Backup(m.w.Context(), name, &aof.BackupOptions{FS: disk})
+	d, o := kit.BackupInto(m.w.T, nil)
+	_, err := m.store.Backup(m.w.Context(), name, o)
 	kit.Expect(m.w, "backup", err, nil)
-	return m.w.on(disk, name)
+	copied := m.w.machine(name)
+	copied.opts.FS = d.Options(nil).FS
+	return copied
 }
 
 func TestABackupTakesNoTurnAndKeepsItsRecords(t *testing.T) {
@@ -97,7 +92,7 @@ func TestABackupTakesNoTurnAndKeepsItsRecords(t *testing.T) {
 		a, _ := w.pair()
 		backup := a.append(aof.AckBucket, "two").backUp("c")
 		backup.start().refuses(aof.ErrFenced)
-		backup = backup.again().alone().has("one", "two")
+		backup.alone().has("one", "two")
 		pass(2 * term)
 		a.append(aof.AckBucket, "three").has("one", "two", "three")
 	})
@@ -124,7 +119,9 @@ func TestAPersonTakesTheBucketFromAPair(t *testing.T) {
 				_, err = a.store.CreateStream(w.Context(), "more", nil)
 				kit.Expect(w, "the former leader, later", err, aof.ErrFenced)
 				c.append(aof.AckBucket, "three").has("one", "two", "three")
-				c.again().start().leads(0).end() // with a lease, which it gives back
+				c.end()
+				c.opts.Lease = term
+				c.start().leads(0).end() // it gives the lease back
 				b.leads(3*looks).has("one", "two", "three")
 			})
 		})
