@@ -192,10 +192,7 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 		}
 		c.kept.hear(ctx, c, winner{catalog: theirs, store: head.Store})
 		c.holds, c.past = nil, suspicions{}
-		untold := notes.Untold{From: max(k.Catalog.Claim(), 1), Before: taken.Claim}
-		if !head.Lease.GivenBack {
-			untold.At = c.opts.Now()
-		}
+		untold := notes.Untold{From: max(k.Catalog.Claim(), 1), Before: taken.Claim, At: c.opts.Now()}
 		return notes.Settle(fsy, c.opts.Now, untold)
 	}
 	holder.Start()

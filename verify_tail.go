@@ -21,9 +21,10 @@ func lostInTail(ctx context.Context, loc *locator.Locator, u *uploads, reads boo
 		w = u.mover.Tail
 	}
 	b := tail.Bucket{Objects: loc.Cold.Objects(), Patiently: loc.Cold.Patiently}
+	looker := cold.NewBucket(b.Objects, randomOf(nil))
 	lost, err := b.Check(ctx, w, reads, func() (cold.Chain, error) {
 		var h cold.Head
-		err := b.Patiently(ctx, func() (err error) { h, err = cold.NewBucket(b.Objects, randomOf(nil)).Look(ctx); return err })
+		err := b.Patiently(ctx, func() (err error) { h, err = looker.Look(ctx); return err })
 		if errors.Is(err, cold.ErrNoHead) || errors.Is(err, cold.ErrDamaged) || h.Store != loc.Store && err == nil {
 			return cold.Chain{}, nil // other checks report that
 		}

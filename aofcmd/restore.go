@@ -272,7 +272,8 @@ func (r restoreReport) text(a *app, w io.Writer) {
 		fmt.Fprintf(w, "%s is missing or damaged: its records and all later ones are left out\n", r.Missing[at].Key)
 	}
 	if packs > 0 {
-		fmt.Fprintf(w, "%s is damage to whoever reads it\n", plural(packs, "object is missing: what lay in it", "objects are missing: what lay in them"))
+		fmt.Fprintf(w, "%s is damage to whoever reads it\n",
+			plural(packs, "object is missing: what lay in it", "objects are missing: what lay in them"))
 	}
 	lackedText(w, r.Lacks)
 	if r.Unknown > 0 {

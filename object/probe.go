@@ -255,12 +255,13 @@ func (p *prober) fresh() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	got, _, err := ReadAll(p.ctx, p.store, p.key, int64(len(p.old.body)))
-	if p.found.Stale = info.Version == p.old.version || bytes.Equal(got, p.old.body); !p.found.Stale {
+	got := make([]byte, len(text())) // each content begins with a text
+	err = ReadAt(p.ctx, p.store, p.key, got, 0)
+	if p.found.Stale = info.Version == p.old.version || bytes.HasPrefix(p.old.body, got); !p.found.Stale {
 		return "", err
 	}
-	return "the old object was shown after it had been replaced: switch off the cache of the proxy, or use a server with " +
-		"consistent reads; a log uploads nothing to this one, because it would not notice a takeover", nil
+	return "the old object was shown after it had been replaced: switch off the cache of the proxy, or use a " +
+		"server with consistent reads; a log uploads nothing to this one, as it would miss a takeover", nil
 }
 
 func (p *prober) ifAbsent() (string, error) {

@@ -6,7 +6,7 @@ import "time"
 type Untold struct {
 	From   uint64    `json:"from,omitempty"`   // their first claim; 0 if a head may have told of their unknown objects
 	Before uint64    `json:"before,omitempty"` // the claim that replaced theirs
-	At     time.Time `json:"at,omitzero"`      // when that was; zero if no put of theirs was under way
+	At     time.Time `json:"at,omitzero"`      // when that was
 }
 
 // Has reports whether the unknown objects under a claim may be deleted.

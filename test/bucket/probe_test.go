@@ -250,9 +250,9 @@ func TestWhatAFirstUploadCosts(t *testing.T) {
 		bucket, o := kit.WithBucket()
 		d, s, _ := kit.Active(t, o)
 		for life, want := range []objecttest.Counts{
-			{objecttest.Put: 11 + 3, objecttest.Get: 2 + 2, objecttest.Head: 1 + 1, objecttest.Delete: 1},
+			{objecttest.Put: 11 + 3, objecttest.Get: 3 + 2, objecttest.Head: 3 + 1, objecttest.Delete: 1},
 			// Of a snapshot that the former life may have left.
-			{objecttest.Put: 11 + 3, objecttest.Get: 2 + 2, objecttest.Head: 1 + 1, objecttest.Delete: 1 + 1},
+			{objecttest.Put: 11 + 3, objecttest.Get: 3 + 2, objecttest.Head: 3 + 1, objecttest.Delete: 1 + 1},
 		} {
 			before := bucket.Requests()
 			upload(t, s, 1, 100)

@@ -108,7 +108,8 @@ func TestARestoreFillsAGapBetweenPacksFromTheTail(t *testing.T) {
 				_ = s.Upload(within(t, time.Minute))
 				kit.PassTime(5 * time.Minute)
 			}
-			if got := kit.DryRestored(t, bucket); got.Packs < 2 || copied != "" && got.FromTail != 4 || len(got.Lacks) > 0 {
+			got := kit.DryRestored(t, bucket)
+			if got.Packs < 2 || copied != "" && got.FromTail != 4 || len(got.Lacks) > 0 {
 				t.Fatalf("a dry run: %+v", got)
 			}
 			d.Fail(nil)

@@ -142,7 +142,7 @@ func TestALeaderMovesToAnotherBucket(t *testing.T) {
 			inWorld(t, func(w *world) {
 				a := w.machine("a").start().leads(0).append(aof.AckBucket, "one", "two", "three", "four").dies()
 				copied := w.bucket.Clone()
-				tail := slices.DeleteFunc(copied.Keys(), func(key string) bool { return !strings.HasPrefix(key, "tail/") })
+				tail := w.keysWith([]byte("AOF2TAIL"))
 				key := map[string]string{"the first": tail[0], "the last": tail[len(tail)-1]}[lacks]
 				if copied.Tamper(key, func([]byte) []byte { return nil }); key == "" {
 					copied, a.opts.NewBucket = objecttest.NewMemory(), true
@@ -161,7 +161,7 @@ func TestNoMachineTakesOverAnIncompleteCopyOfTheTail(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.machine("a").start().leads(0).append(aof.AckBucket, "one", "two", "three", "four").dies()
 		copied := w.bucket.Clone()
-		key := copied.Keys()[slices.IndexFunc(copied.Keys(), func(k string) bool { return strings.HasPrefix(k, "tail/") })]
+		key := w.keysWith([]byte("AOF2TAIL"))[0]
 		lost, _ := copied.Data(key)
 		copied.Tamper(key, func([]byte) []byte { return nil })
 		b := w.machine("b").moveTo(copied).start().follows(2 * term)

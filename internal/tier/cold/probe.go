@@ -63,7 +63,9 @@ func (t *Tier) Probe(ctx context.Context) (found string, err error) {
 }
 
 // reliable reports whether a bucket with this probe result may be changed.
-func reliable(p object.Probe) bool { return p.Write && p.Read && p.IfAbsent && p.IfMatch && !p.Stale }
+func reliable(p object.Probe) bool {
+	return p.Write && p.Read && p.IfAbsent && p.IfMatch && p.Step != "fresh"
+}
 
 // conclude describes the consequences of a reliable bucket's probe result.
 func conclude(p object.Probe) string {

@@ -206,7 +206,7 @@ func TestWhatAProbeCosts(t *testing.T) {
 		}
 		c, n := tier.Counters(), m.Requests()
 		counted := []uint64{c.Put.Requests.Load(), c.Get.Requests.Load(), c.Head.Requests.Load(), c.Delete.Requests.Load()}
-		if want := (objecttest.Counts{objecttest.Put: 11, objecttest.Get: 2, objecttest.Head: 1, objecttest.Delete: 1}); n != want || !slices.Equal(counted, []uint64{11, 2, 1, 1}) {
+		if want := (objecttest.Counts{objecttest.Put: 11, objecttest.Get: 3, objecttest.Head: 3, objecttest.Delete: 1}); n != want || !slices.Equal(counted, []uint64{11, 3, 3, 1}) {
 			t.Errorf("%v requests, %v counted", n, counted)
 		}
 	})
