@@ -135,6 +135,9 @@ func (o *owner) takeBack(claim, epoch uint64) error {
 	if err != nil {
 		return err
 	}
+	if err := o.Journal.WaitDecided(o.ctx, at.Seq); err != nil {
+		return err
+	}
 	if err := o.Bucket.Head.Adopt(o.ctx, claim, epoch, at.Seq, catalog.EncodeSnapshot(nil, cat, at, o.Store)); err != nil {
 		return err
 	}

@@ -81,6 +81,9 @@ func (o *owner) ship() error {
 	if err != nil {
 		return err
 	}
+	if err := o.Journal.WaitDecided(o.ctx, at.Seq); err != nil {
+		return err
+	}
 	first, last := o.Shipped()+1, at.Seq
 	err = cold.ErrWantsSnapshot
 	if decisions, _, whole := o.Ledger.Since(first); whole && first <= last && !o.renews() {

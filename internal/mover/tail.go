@@ -78,7 +78,7 @@ func (o *owner) inherit(taken bool) error {
 	return err
 }
 
-// tells prepares the next ship, and returns the catalog that it is to tell of, once that is durable.
+// tells prepares the next ship, and returns the catalog that it is to tell of.
 func (o *owner) tells(claim uint64) (*catalog.Catalog, catalog.Position, error) {
 	reach := o.Ledger.Reach() // before the catalog, which has to include the decisions that reach relies on
 	cat, at := o.Ledger.Freeze()
@@ -87,7 +87,7 @@ func (o *owner) tells(claim uint64) (*catalog.Catalog, catalog.Position, error) 
 	}
 	o.Bucket.Head.Reaches(reach)
 	o.Bucket.Head.Chains(o.Tail.Chain(claim, reach, at.Seq))
-	return cat, at, o.Journal.WaitDecided(o.ctx, at.Seq)
+	return cat, at, nil
 }
 
 // toldLocked takes note of a ship that has succeeded.
