@@ -5,9 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/aoftest"
+	"github.com/aof2/aof/test/kit"
 )
 
 // attemptWait limits each attempt to append.
@@ -48,4 +52,46 @@ func ExampleRetryable() {
 	// Output:
 	// durable: 1
 	// true false
+}
+
+// The loop makes one record of one, when its attempts end before acceptance, when they end behind it, and when both come one
+// after the other.
+func TestTheRetryLoopAppendsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := aoftest.Small()
+		o.MaxUnflushed = 1
+		d, _, st := kit.Active(t, o)
+		type outcome struct {
+			seq aof.Seq
+			err error
+		}
+		ended := make(chan outcome)
+		once := func(ctx context.Context) {
+			seq, err := appendOnce(ctx, st, []byte("once"))
+			ended <- outcome{seq, err}
+		}
+		hold := d.HoldSyncs()
+		go once(kit.Ctx) // accepted at once, and not durable for long
+		synctest.Wait()
+		go once(kit.Ctx) // finds no room for long
+		<-time.After(10 * attemptWait)
+		if b := st.Bounds(); b.Next != 2 {
+			t.Errorf("%d records were accepted where there is room for one", b.Next-1)
+		}
+		impatient, leave := context.WithTimeout(kit.Ctx, 3*attemptWait)
+		defer leave()
+		go once(impatient)
+		if got := <-ended; got.seq != 0 || !aof.Retryable(got.err) {
+			t.Errorf("when the caller has left: seq %d, %v", got.seq, got.err)
+		}
+		hold.Release()
+		for range 2 {
+			if got := <-ended; got.seq == 0 || got.err != nil {
+				t.Errorf("seq %d, %v", got.seq, got.err)
+			}
+		}
+		if b := st.Bounds(); b.Durable != 2 || b.Next != 3 {
+			t.Errorf("two records were to be appended, and there is %+v", b)
+		}
+	})
 }
