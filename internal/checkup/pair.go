@@ -33,7 +33,7 @@ func (s *State) lapsed() *wire.Finding {
 
 func (s *State) behind() *wire.Finding {
 	here := s.Stats.OnlyHere
-	if !s.leads() || s.Stats.UploadErr != nil || here.Oldest-farBehind < s.UploadEvery {
+	if !s.leads() || here.Oldest-farBehind < s.UploadEvery {
 		return nil
 	}
 	return &wire.Finding{
