@@ -157,7 +157,7 @@ func (w *Writer) put(ctx context.Context, claim uint64) error {
 	case err != nil:
 		return err
 	case other != nil:
-		if put == nil && superfluous(o, other.Chain) {
+		if put == nil && other.Claim > claim && superfluous(o, other.Chain) { // an old answer may show an earlier claim
 			_ = w.packs.DeleteTail(ctx, o) // otherwise the next sweep of the successor deletes it
 		}
 		return ErrSucceeded
