@@ -28,7 +28,7 @@ func (c *caller) run() error {
 			pause /= 4
 		}
 		if f.oneIn(f.cuts) {
-			c.cut = []string{"", "put " + headKey, "put tail/", "put"}[f.rng.IntN(4)]
+			c.cut = []string{"", "put", "put " + headKey, "put tail/", "put packs/", "put snapshots/", "delete"}[f.rng.IntN(7)]
 			c.cutUntil = time.Now().Add(f.upTo(20 * time.Second))
 		}
 		f.mu.Unlock()

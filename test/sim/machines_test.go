@@ -25,7 +25,7 @@ func TestMachinesShareABucket(t *testing.T) {
 	met := eachSeed(t, bySize(t, 1, 20, 1000), func(f *fleet) {
 		f.lease, f.calls, f.rests, f.killsToo = 3*time.Second, f.among(20, 80), 8*time.Second, true
 		f.stalls, f.faults, f.cuts, f.badSyncs = f.among(15, 60, 0), f.among(20, 100), f.among(20, 60), f.among(20, 100)
-		f.tight, f.follows = f.oneIn(2), true
+		f.tight, f.follows, f.sleeps = f.oneIn(2), true, f.among(0, 0, 1000)
 		for _, h := range []*host{f.newHost(false), f.newHost(false), f.newHost(false)}[:f.among(2, 3)] {
 			f.running.Go(func() { h.run(0) })
 		}
@@ -67,6 +67,7 @@ func TestMachinesRestoreAndStartAgainAtWill(t *testing.T) {
 	eachSeed(t, bySize(t, 1, 5, 500), func(f *fleet) {
 		f.calls, f.rests, f.killsToo, f.eager = 60, 2*time.Second, true, true
 		f.stalls, f.sleeps, f.faults = f.among(4, 8, 20), f.among(100, 0), f.among(8, 50)
+		f.cuts, f.badSyncs, f.tight = 20, 50, f.oneIn(2)
 		owner := f.newHost(false)
 		f.running.Go(func() { owner.run(0) })
 		f.await(time.Hour, func() bool { return f.head.Chain.Claim != 0 })
