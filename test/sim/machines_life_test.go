@@ -58,8 +58,9 @@ type stint struct {
 	renewed  time.Time // when the newest put of the head began that has landed
 
 	took, served moment // when it replaced the head of another life, and when its client began
-	taker        bool   // its store came from the bucket
-	base         int    // how many calls of history are those of other lives
+	died         moment
+	taker        bool // its store came from the bucket
+	base         int  // how many calls of history are those of other lives
 	history      history
 }
 
@@ -152,6 +153,7 @@ func (s *stint) die() {
 	disk.Stop()
 	s.cancel()
 	close(s.dead)
+	s.died = f.tick()
 	for _, ids := range s.written { // the next life syncs the bytes that it finds
 		f.synced(ids)
 	}
@@ -264,12 +266,26 @@ func (s *stint) unless(store *aof.Store, err error) error {
 	return err
 }
 
+// torn returns the history of a life without the appends that its end has cost, as c shows. The frames of a round are
+// arranged by stream, so a part of the last round is no prefix of the calls.
+func (s *stint) torn(c *contents) history {
+	return slices.DeleteFunc(slices.Clone(s.history), func(d *deed) bool {
+		there := slices.ContainsFunc(c.records, func(r held) bool { return r.of == d })
+		return d.kind == appends && d.by == s && !d.synced.by(s.died) && !there
+	})
+}
+
 // serve takes the contents of the store as the beginning of this life's history.
 func (s *stint) serve(c *contents, taker bool) bool {
 	f := s.fleet
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	h, ok := f.explain(c)
+	for _, before := range f.stints {
+		if !ok && !taker && before.host == s.host {
+			h, ok = before.torn(c).explains(c)
+		}
+	}
 	if !ok {
 		f.violate("no prefix", "%v begins with %v", s, c)
 	}
