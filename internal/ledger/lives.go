@@ -6,6 +6,7 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/read"
 )
 
 // First appends records that journal.TryAppend has refused with ErrFirst. The decision where this life begins is
@@ -107,7 +108,7 @@ func (l *Ledger) Reach() uint64 {
 	for i, f := range files {
 		known, sealed := c.File(f.ID)
 		gone := sealed && (known.LiveRuns == 0 || known.Pack != 0) || !sealed && i == len(files)-1 && !j.OpenHolds()
-		if !gone {
+		if recycled := !sealed && f.State() == read.StateSealed; !gone && !recycled {
 			first = min(first, f.Place())
 		}
 	}

@@ -80,13 +80,14 @@ type shared struct {
 // ledger's.
 type memo struct {
 	sync.Mutex
-	moves   uint64           // see Mover.moved
-	looked  bool             // the head was read in this life, so shipped is valid
-	shipped uint64           // the last decision that was shipped
-	told    *catalog.Catalog // as of that decision; nil before Look or the first ship
-	wanted  uint64           // the decision up to which a caller wants decisions shipped
-	renews  uint64           // snapshots from before this decision are to be replaced: see Renew
-	behind  bool             // not every upload of earlier lives was shipped
+	moves    uint64           // see Mover.moved
+	looked   bool             // the head was read in this life, so shipped is valid
+	shipped  uint64           // the last decision that was shipped
+	told     *catalog.Catalog // as of that decision; nil before Look or the first ship
+	toldOpen uint64           // the hot file that was open then
+	wanted   uint64           // the decision up to which a caller wants decisions shipped
+	renews   uint64           // snapshots from before this decision are to be replaced: see Renew
+	behind   bool             // not every upload of earlier lives was shipped
 	// packs with records of hot files below this one are uploaded before the next ship, 0 for none
 	first    uint64
 	uploaded map[uint64]bool  // packs uploaded in this life whose uploads are not shipped yet

@@ -11,20 +11,20 @@ import (
 // Flush puts the durable records and decisions into the tail. Its errors are those of tail.Writer.Flush.
 func (m *Mover) Flush(ctx context.Context) error {
 	m.mu.Lock()
-	told, fenced, claimed, before := m.mu.told, m.mu.fenced, m.mu.claimed, m.mu.flush.err
+	open, fenced, claimed, before := m.mu.toldOpen, m.mu.fenced, m.mu.claimed, m.mu.flush.err
 	m.mu.Unlock()
 	if fenced != nil {
 		return fenced
 	}
 	if !claimed {
-		told = nil
+		open = 0
 	}
 	if before != nil {
 		m.Bucket.Packs.RetrySoon()
 	}
 	err := m.Journal.Here()
 	if err == nil {
-		err = m.Tail.Flush(ctx, told)
+		err = m.Tail.Flush(ctx, open)
 	}
 	failed := err
 	if errors.Is(err, tail.ErrPacksFirst) || ctx.Err() != nil || m.Journal.Err() != nil {
@@ -80,6 +80,7 @@ func (o *owner) inherit(taken bool) error {
 
 // tells prepares the next ship, and returns the catalog that it is to tell of.
 func (o *owner) tells(claim uint64) (*catalog.Catalog, catalog.Position, error) {
+	o.telling = o.Journal.OpenID()
 	reach := o.Ledger.Reach() // before the catalog, which has to include the decisions that reach relies on
 	cat, at := o.Ledger.Freeze()
 	if err := o.Tail.Rescue(o.ctx, cat.Unsaved()); err != nil {
@@ -93,6 +94,7 @@ func (o *owner) tells(claim uint64) (*catalog.Catalog, catalog.Position, error) 
 // toldLocked takes note of a ship that has succeeded.
 func (o *owner) toldLocked(cat *catalog.Catalog) {
 	o.mu.shipped, o.mu.told, o.mu.behind = cat.LastSeq(), cat, false
+	o.mu.toldOpen = o.telling
 	head := o.Bucket.Head.State().Head
 	o.Tail.Told(&head)
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
@@ -105,10 +104,10 @@ func take(ctx context.Context, token chan struct{}) (give func(), err error) {
 	}
 }
 
-// Flush returns when every later restore brings back all records and decisions that were durable before the call. told
-// is the catalog that the head tells of, nil before the first ship of this life. After an error it can be called again.
+// Flush returns when every later restore brings back all records and decisions that were durable before the call. The
+// head has the decisions of all hot files before open, which is 0 before the first ship of this life.
 // The errors to tell apart are ErrPacksFirst, ErrSucceeded, and cold.ErrUnavailable for a bucket that does not answer.
-func (w *Writer) Flush(ctx context.Context, told *catalog.Catalog) error {
+func (w *Writer) Flush(ctx context.Context, open uint64) error {
 	give, err := take(ctx, w.turn)
 	if err != nil {
 		return err
@@ -119,14 +118,14 @@ func (w *Writer) Flush(ctx context.Context, told *catalog.Catalog) error {
 	w.mu.wanted = true
 	chain, floor, settled := w.mu.chain, w.mu.floor, len(w.mu.links) == 0
 	w.mu.Unlock()
-	if told == nil || state.Claim == 0 || chain.Claim != state.Claim || w.Broken() {
+	if open == 0 || state.Claim == 0 || chain.Claim != state.Claim || w.Broken() {
 		return ErrPacksFirst
 	}
 	if settled {
 		w.pending = nil // packs have its records
 	}
 	files := w.journal.DataFiles()
-	if w.skip(files, told.LastFile(), state.Head.Reach); w.at.File < max(floor, 1) {
+	if w.skip(files, open, state.Head.Reach); w.at.File < max(floor, 1) {
 		return ErrPacksFirst
 	}
 	goal := journal.Reach{File: files[len(files)-1].ID, End: files[len(files)-1].End()}

@@ -15,14 +15,14 @@ import (
 // usualPiece is the most bytes of frames in a piece, unless one round has more.
 const usualPiece = 16 << 20
 
-// skip moves the writer on to the newest hot file before which the head has everything. The head knows the files up to
-// sealed as sealed, and so their decisions. It has packs for the records up to reach.
-func (w *Writer) skip(files []*journal.File, sealed, reach uint64) {
+// skip moves the writer on to the newest hot file before which the head has everything. The head has the decisions of
+// the files before open. It has packs for the records up to reach.
+func (w *Writer) skip(files []*journal.File, open, reach uint64) {
 	for _, f := range slices.Backward(files) {
 		if f.ID <= w.at.File {
 			return
 		}
-		if previous := f.Follows().File; previous <= sealed && f.Place() != 0 && f.Place()-1 <= reach {
+		if f.ID <= open && f.Place() != 0 && f.Place()-1 <= reach {
 			w.at = journal.Reach{File: f.ID, End: segment.HeaderBytes}
 			return
 		}

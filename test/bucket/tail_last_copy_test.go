@@ -16,7 +16,6 @@ func expectWhole(t *testing.T, s *aof.Store, o *aof.Options, last aof.Seq) {
 	t.Helper()
 	kit.Expect(t, "upload", s.Upload(kit.Ctx), nil)
 	kit.PassTime(time.Minute)
-	kit.Create(t, s, "for one more head") // a head does not reach past a hot file that is just being recycled
 	kit.PassTime(5 * time.Minute)
 	kit.ExpectRecords(t, kit.Stream(t, s, "s"), 1, last)
 	expectNone(t, "damage", verify(t, s, aof.VerifyOptions{Cold: true}).Damage)

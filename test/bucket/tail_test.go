@@ -379,3 +379,22 @@ func TestCloseEndsAForgetThatWaitsOutLatePuts(t *testing.T) {
 		kit.PassTime(time.Minute)
 	})
 }
+
+// The head is put while the last sealed file is being recycled, or after that.
+func TestTheTailBeginsBehindAFileThatIsRecycled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket, o := kit.WithBucket()
+		o.LocalAge = time.Millisecond
+		_, s, st := tailed(t, o, 0)
+		for range 3 {
+			kit.Fill(t, st, 1, 100)
+			kit.Expect(t, "trim", st.TrimBefore(kit.Ctx, st.Bounds().Next), nil)
+			kit.Expect(t, "seal", s.Seal(kit.Ctx), nil)
+			kit.PassTime(kit.Settling)
+		}
+		before := s.Files()[0].ID
+		if _, err := appendAcked(kit.Ctx, st); err != nil || len(tailOf(bucket)) != 1 || s.Files()[0].ID != before {
+			t.Errorf("append: %v; the bucket has %v", err, bucket.Keys())
+		}
+	})
+}

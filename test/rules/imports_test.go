@@ -91,7 +91,7 @@ var importTable = map[string]row{
 		},
 	},
 	"internal/ledger": {
-		code:  []string{"internal/journal", "internal/catalog", "internal/mark"},
+		code:  []string{"internal/journal", "internal/catalog", "internal/mark", "internal/read"},
 		tests: []string{"test/kit/barestore"},
 	},
 	"internal/lease": {
