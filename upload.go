@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
@@ -100,11 +101,11 @@ func (u *uploads) clearTail(ctx context.Context) error {
 			case <-u.done.Reached(math.MaxUint64):
 				return ErrClosed
 			case <-ctx.Done():
-				err = ctxerr.Error(ctx)
+				err = awaitedPuts(ctx, left.Until)
 			}
 		}
 		if err != nil {
-			return &RemainsError{Objects: left.Keys, Until: left.Until, Err: translate(err)}
+			return &RemainsError{Objects: left.Keys, Err: translate(err)}
 		}
 		return nil
 	}
@@ -131,12 +132,18 @@ func (u *uploads) clearStrays(ctx context.Context) error {
 			case <-u.done.Reached(math.MaxUint64):
 				return ErrClosed
 			case <-ctx.Done():
-				left, err = []string{"packs/"}, ctxerr.Error(ctx)
+				left, err = []string{"packs/"}, awaitedPuts(ctx, until)
 			}
 		}
-		return &RemainsError{Objects: left, Until: until, Err: translate(err)}
+		return &RemainsError{Objects: left, Err: translate(err)}
 	}
 	return nil
+}
+
+// awaitedPuts is the error of a wait for late puts that ctx has ended.
+func awaitedPuts(ctx context.Context, until time.Time) error {
+	return fmt.Errorf("an upload that was interrupted may arrive until %s: %w",
+		until.UTC().Format(time.RFC3339), ctxerr.Error(ctx))
 }
 
 var errUnknownObjects = errors.New("aof: another copy of this store has put these objects, and it is not known " +

@@ -2,6 +2,8 @@ package bucket_test
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -313,7 +315,8 @@ func TestForgetClearsTheTailOfPutsThatLandLater(t *testing.T) {
 			if bucket.Settle(); len(holds(bucket, secret)) > 0 {
 				t.Errorf("the secret is in %v", holds(bucket, secret))
 			}
-			if kit.PassTime(5 * time.Minute); slices.ContainsFunc(bucket.Keys(), isTail) || restorable(t, bucket) != 2 {
+			kit.PassTime(5 * time.Minute)
+			if len(keysOf(bucket, "tail/")) > len(tailOf(bucket)) || restorable(t, bucket) != 2 { // empty objects go too
 				t.Errorf("a restore has %d records, and the bucket %v", restorable(t, bucket), bucket.Keys())
 			}
 		})
@@ -364,10 +367,16 @@ func takenOverWithATail(t *testing.T, server objecttest.Server) *aof.Store {
 }
 
 // Forget empties the objects all at once. Each request first asks whether an empty object keeps a late put out.
-func TestForgetAfterATakeoverDoesNotWaitOutLatePuts(t *testing.T) {
+// Only the packs of the former owner, whose keys are not known, are waited for.
+func TestForgetAfterATakeoverClearsTheTailAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := takenOverWithATail(t, objecttest.Server{})
-		kit.Expect(t, "forget", s.Forget(within(t, time.Minute), "person", aof.ForgetOptions{}), nil)
+		var left *aof.RemainsError
+		err := s.Forget(within(t, time.Minute), "person", aof.ForgetOptions{})
+		if !errors.As(err, &left) || !slices.Equal(left.Objects, []string{"packs/"}) || !left.Until.IsZero() {
+			t.Errorf("forget: %v", err)
+		}
+		kit.ExpectSays(t, "forget", err, context.DeadlineExceeded, "may arrive until")
 	})
 }
 
