@@ -33,7 +33,7 @@ type uploads struct {
 	mover *mover.Mover
 
 	begun atomic.Uint64           // the newest upload that has begun
-	asked mark.Mark               // the newest upload that a caller waits for
+	asked mark.Mark               // the newest upload that a caller waits for, or that has begun
 	packs atomic.Bool             // a caller needs the next upload to be one of packs
 	ended atomic.Pointer[outcome] // of the newest upload that has ended
 	done  mark.Mark               // follows ended, and ends with the goroutine
@@ -136,7 +136,9 @@ func (r *rhythm) run(ctx context.Context) {
 				continue
 			}
 		}
-		if r.begun.Store(o.no); o.err == nil {
+		r.begun.Store(o.no)
+		r.asked.Advance(o.no) // otherwise the mark keeps the channel on which due has waited
+		if o.err == nil {
 			r.upload(ctx, o)
 		}
 		r.retry = min(max(2*r.retry, packsEvery), longestRetry)
