@@ -41,6 +41,9 @@ func (m *leftovers) dies(timeMs int64) { m.died = max(1, timeMs) }
 // AnyDied reports whether anything was ever deleted or trimmed.
 func (m *leftovers) AnyDied() bool { return m.died != 0 }
 
+// LastDied returns the time of the last delete or trim, in milliseconds; 0 if there was none.
+func (m *leftovers) LastDied() int64 { return m.died }
+
 // add inserts the leftovers of another pack into the sorted list.
 func (m *leftovers) add(r Leftovers) {
 	at, _ := slices.BinarySearchFunc(m.list, r, byAge)

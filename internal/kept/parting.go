@@ -168,8 +168,9 @@ func (p *Parting) Streams() (differ []Stream, dropped uint64) {
 			differ = append(differ, s)
 		}
 	}
+	shared := p.lastShared()
 	for t := range p.theirs.Unsorted() {
-		if s, known := p.ours.ByOrdinal(t.Ordinal); p.ours.Gone(t.Ordinal) && (!known || sameStream(&s, &t)) {
+		if p.deletedHere(&t, shared) {
 			differ, onlyLimits = append(differ, Stream{Name: t.Name, ID: t.Ordinal, Same: true, Deleted: true}), false
 		}
 	}
@@ -178,6 +179,29 @@ func (p *Parting) Streams() (differ []Stream, dropped uint64) {
 	}
 	slices.SortFunc(differ, func(a, b Stream) int { return cmp.Compare(a.ID, b.ID) })
 	return differ, dropped
+}
+
+// lastShared returns the highest ordinal that is proved to mean one stream in both histories. The lower ones do too.
+func (p *Parting) lastShared() (ordinal uint32) {
+	for t := range p.theirs.Unsorted() {
+		s, known := p.ours.ByOrdinal(t.Ordinal)
+		if known && sameStream(&s, &t) || len(t.Segments) > 0 && p.theirs.PlacesIn(t.Segments[0].Pack).Last < p.place {
+			ordinal = max(ordinal, t.Ordinal)
+		}
+	}
+	return ordinal
+}
+
+// deletedHere reports whether the directory has deleted a stream of the other history. Our catalog may have forgotten
+// its stream of that ordinal. Above the ordinal shared, only the clocks can tell then whether that was another stream.
+func (p *Parting) deletedHere(t *catalog.StreamState, shared uint32) bool {
+	if !p.ours.Gone(t.Ordinal) {
+		return false
+	}
+	if s, known := p.ours.ByOrdinal(t.Ordinal); known {
+		return sameStream(&s, t)
+	}
+	return t.Ordinal <= shared || t.CreatedMs <= p.ours.LastDied()
 }
 
 // takenBack adds the decisions about a stream that the other history lacks.

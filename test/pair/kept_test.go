@@ -1,10 +1,12 @@
 package pair_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/test/kit"
 )
 
 // keeps expects so many records in the machine's kept stores.
@@ -64,4 +66,47 @@ func TestKeptRecordsStayWhenTheMachineLeadsAgain(t *testing.T) {
 		}
 		a.keeps(0)
 	})
+}
+
+// Both machines give the next id to a new stream. The catalog of the former leader has forgotten its own.
+func TestOnlyAStreamThatWasDeletedIsSaidToBeBack(t *testing.T) {
+	for name, back := range map[string]time.Duration{"clocks agree": 0, "the clock was put back": -time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				a, b := w.pair()
+				kit.Create(w, a.store, "empty")
+				kit.Fill(w, kit.Create(w, a.store, "shared"), 1, 20)
+				kit.Expect(w, "upload", a.store.Upload(kit.Ctx), nil)
+				pass(looks)
+				want := []string{"empty", "shared"}
+				if back == 0 {
+					kit.Create(w, a.store, "last")
+					a.append(aof.AckBucket, "two")
+					want = append(want, "last")
+				}
+				a.line.cut.Store(true)
+				a.skew.Store(int64(back))
+				kit.Create(w, a.store, "brief")
+				for _, name := range append(want, "brief") {
+					kit.Expect(w, "delete", a.store.DeleteStream(kit.Ctx, name), nil)
+				}
+				a = a.dies()
+				kit.Create(w, b.leads(waits+looks).store, "innocent")
+				kit.Expect(w, "upload", b.store.Upload(kit.Ctx), nil)
+				all, err := aof.ListKept(kit.Ctx, "a", a.start().follows(term).opts)
+				if err != nil || len(all) != 1 {
+					w.Fatalf("a keeps %+v: %v", all, err)
+				}
+				var got []string
+				for _, s := range all[0].Streams {
+					if s.Deleted {
+						got = append(got, s.Name)
+					}
+				}
+				if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+					w.Errorf("the deletions of %q are said to be taken back, want %q", got, want)
+				}
+			})
+		})
+	}
 }
