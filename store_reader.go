@@ -185,7 +185,7 @@ func (s *Store) Reader(ctx context.Context, o StoreReaderOptions) (*StoreReader,
 	}
 	r.life = s
 	err := r.begin(ctx, o)
-	if s.view != nil && o.After.Store == r.id && o.After.Place > r.placed {
+	if s.view != nil && (o.After.Store == r.id || isBlank(s)) && o.After.Place > r.placed {
 		err = s.view.notYet(o.After.Record, err)
 	}
 	return r, err

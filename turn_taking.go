@@ -170,6 +170,9 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 	r := &restore{newDir: newDir{fs: fsy}, objects: c.opts.Cold, random: c.random, source: c.source}
 	k, err := r.judge(ctx, head) // a bucket that cannot be restored from stays with its owner
 	if err != nil {
+		if c.hasMoved(ctx, head) { // its owner may have deleted the objects of this head
+			return cold.ErrAlive
+		}
 		c.again = time.Now().Add(c.jitter(2 * triesAgain))
 		return err
 	}
@@ -207,4 +210,12 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 		c.again = time.Now().Add(min(c.opts.Lease, time.Minute) + 2*triesAgain)
 	}
 	return err
+}
+
+// hasMoved reports whether the bucket is known to have another head by now.
+func (c *candidate) hasMoved(ctx context.Context, head *cold.Head) bool {
+	limited, cancel := context.WithTimeout(ctx, lookWithin)
+	defer cancel()
+	now, err := c.bucket.Look(limited)
+	return err == nil && !now.Is(head)
 }

@@ -109,7 +109,8 @@ func (s *Source) readChain(ctx context.Context, c chain, list bool) (chain, erro
 // the pieces before the name confirmed.
 //
 // A life that has lost the bucket may still put pieces, and no restore reads those. So a piece counts only if its life
-// still had the bucket afterwards, or if the next life has said that the chain ends behind it.
+// still had the bucket afterwards, or if the next life has said that the chain ends behind it. A life puts a piece only
+// after it has confirmed the one before, so only the last piece can be in doubt.
 func (c chain) under(h *cold.Head, confirmed uint64) chain {
 	if h.Chain.Claim != c.Claim || h.Chain.First < c.First || h.Chain.First > c.next() {
 		return chain{Chain: h.Chain}
@@ -118,8 +119,8 @@ func (c chain) under(h *cold.Head, confirmed uint64) chain {
 	switch {
 	case h.Chain.End != 0:
 		end = min(end, h.Chain.End)
-	case h.Claim != c.Claim:
-		end = min(end, confirmed)
+	case h.Claim != c.Claim && end > confirmed:
+		end--
 	}
 	kept := chain{Chain: h.Chain}
 	if first := h.Chain.First; first < end {
