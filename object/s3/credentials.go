@@ -23,6 +23,10 @@ type credentials struct {
 // readAgain is how long a shared file counts as it was read.
 const readAgain = 10 * time.Second
 
+// renewEarly has a token renewed half a minute before it expires. Otherwise the client signs with it up to the last
+// moment, and the server denies a request that arrives after that.
+func renewEarly(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = max(o.ExpiryWindow, 30*time.Second) }
+
 // Retrieve implements aws.CredentialsProvider.
 func (c *credentials) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	from, due := c.present()

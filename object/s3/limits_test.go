@@ -59,3 +59,31 @@ func TestABucketOfS3ExpressIsListedInOrder(t *testing.T) {
 		t.Errorf("got %q", keys)
 	}
 }
+
+// A bucket of S3 Express refuses a prefix that does not end with a slash.
+func TestABucketOfS3ExpressIsListedByAnyPrefix(t *testing.T) {
+	environment(t)
+	t.Setenv("AWS_S3_DISABLE_EXPRESS_SESSION_AUTH", "true")
+	w := &wire{answer: func(r *http.Request) (*http.Response, error) {
+		if r.URL.Query().Get("prefix") != "p/tail/" {
+			return refusal(400, "InvalidRequest"), nil
+		}
+		const page = "<Contents><Key>p/tail/2-1</Key></Contents><Contents><Key>p/tail/1-1</Key></Contents>"
+		return response(200, "<ListBucketResult>"+page+"</ListBucketResult>"), nil
+	}}
+	st, err := s3.Open(ctx, s3.Config{Bucket: "logs--use1-az4--x-s3", Prefix: "p", Region: "us-east-1", Transport: w})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer st.Close()
+	var keys []string
+	for info, err := range st.List(ctx, "tail/1-") {
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys = append(keys, info.Key)
+	}
+	if !slices.Equal(keys, []string{"tail/1-1"}) {
+		t.Errorf("got %q", keys)
+	}
+}

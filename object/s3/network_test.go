@@ -122,6 +122,36 @@ func TestASilentConnectionIsGivenUp(t *testing.T) {
 	})
 }
 
+// A gateway that restarts forgets all connections at once. A lease would run out if each had to time out.
+func TestAfterATimeoutNoIdleConnectionIsUsed(t *testing.T) {
+	environment(t)
+	synctest.Test(t, func(t *testing.T) {
+		slow := func(http.ResponseWriter, *http.Request) { <-time.After(10 * time.Millisecond) }
+		network, client, end := serve(http.HandlerFunc(slow), false)
+		defer end()
+		cfg := s3.Config{Bucket: "bucket", Endpoint: "http://host", PathStyle: true, Transport: client}
+		st, err := s3.Open(t.Context(), cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		head := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			_, err := st.Head(ctx, "owner")
+			return err
+		}
+		var together sync.WaitGroup
+		for range 4 {
+			together.Go(func() { _ = head() }) // each leaves an idle connection
+		}
+		together.Wait()
+		network.silence.Add(1)
+		if first, second := head(), head(); first == nil || second != nil {
+			t.Errorf("the first request: %v; the second: %v", first, second)
+		}
+	})
+}
+
 // A server that looks whether a condition is met before it has the body is found out over a connection too: the last byte of
 // each body stays back until the others are at the server.
 func TestPutsThatMeetAtTheServer(t *testing.T) {

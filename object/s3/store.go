@@ -57,6 +57,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 		awsconfig.WithRequestChecksumCalculation(aws.RequestChecksumCalculationWhenRequired),
 		awsconfig.WithResponseChecksumValidation(aws.ResponseChecksumValidationWhenRequired),
 		awsconfig.WithLogger(logging.Nop{}), // else it writes to the standard error of whatever program this is
+		awsconfig.WithCredentialsCacheOptions(renewEarly),
 	}
 	if cfg.Profile != "" {
 		options = append(options, awsconfig.WithSharedConfigProfile(cfg.Profile))
@@ -103,16 +104,22 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 // watch begins a request.
 func (s *Store) watch(ctx context.Context) *watcher {
 	w := watch(ctx, s.cfg.IdleTimeout)
-	w.inHost = s.inHost
+	w.inHost, w.timedOut = s.inHost, s.closeIdle
 	return w
 }
 
 // Close implements object.Store.
 func (s *Store) Close() error {
+	s.closeIdle()
+	return nil
+}
+
+// closeIdle closes the connections that wait for a request. It is also called after a timeout: a gateway that has
+// forgotten one connection has probably forgotten all, and each would hold up another request.
+func (s *Store) closeIdle() {
 	if t, ok := s.transport.(interface{ CloseIdleConnections() }); ok {
 		t.CloseIdleConnections()
 	}
-	return nil
 }
 
 // Address implements object.Store.
@@ -286,14 +293,21 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[object.Info, 
 	if !strings.HasSuffix(s.cfg.Bucket, "--x-s3") {
 		return s.list(ctx, prefix)
 	}
-	return func(yield func(object.Info, error) bool) { // a bucket of S3 Express lists in no order
+	return func(yield func(object.Info, error) bool) {
+		if err := object.CheckPrefix(prefix); err != nil {
+			yield(object.Info{}, err)
+			return
+		}
+		// A bucket of S3 Express lists only whole directories, and in no order.
 		var all []object.Info
-		for info, err := range s.list(ctx, prefix) {
+		for info, err := range s.list(ctx, prefix[:strings.LastIndex(prefix, "/")+1]) {
 			if err != nil {
 				yield(info, err)
 				return
 			}
-			all = append(all, info)
+			if strings.HasPrefix(info.Key, prefix) {
+				all = append(all, info)
+			}
 		}
 		slices.SortFunc(all, func(a, b object.Info) int { return strings.Compare(a.Key, b.Key) })
 		for _, info := range all {

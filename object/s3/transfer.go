@@ -50,6 +50,8 @@ type watcher struct {
 	timer  *time.Timer
 	cancel context.CancelCauseFunc
 	inHost string // see Store
+
+	timedOut func() // is called at the end of a request that has run out of time; may be nil
 }
 
 func watch(outer context.Context, idle time.Duration) *watcher {
@@ -63,6 +65,9 @@ func (w *watcher) moved() { w.timer.Reset(w.idle) }
 
 func (w *watcher) end() {
 	w.timer.Stop()
+	if err := w.cause(); w.timedOut != nil && (errors.Is(err, errIdle) || errors.Is(err, context.DeadlineExceeded)) {
+		w.timedOut()
+	}
 	w.cancel(nil)
 }
 
