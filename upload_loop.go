@@ -102,7 +102,8 @@ type rhythm struct {
 	retry  time.Duration // the pause that the failures in a row have earned
 
 	packed  time.Time // when the last upload of packs began
-	refused time.Time // when the bucket last refused the tail
+	denied  bool      // the bucket has refused the last put of the tail, and has taken packs after that
+	refused time.Time // when the upload began in which that last happened for the second time in a row
 	calm    func()    // ends the hurry for a crowded tail; nil if there is none
 }
 
@@ -174,7 +175,9 @@ func (r *rhythm) upload(ctx context.Context, o *outcome) {
 		err = r.mover.Flush(ctx)
 	}
 	if o.tail = !errors.Is(err, tail.ErrPacksFirst); o.tail {
-		o.err = translate(err)
+		if o.err = translate(err); err == nil {
+			r.withTail()
+		}
 		r.relieve()
 		return
 	}
@@ -190,13 +193,26 @@ func (r *rhythm) upload(ctx context.Context, o *outcome) {
 	}
 }
 
-// withoutTail goes on with packs alone, because the bucket takes those and refuses the tail.
+// withTail ends the effects of withoutTail.
+func (r *rhythm) withTail() {
+	if r.denied = false; r.store.opts.UploadEvery == 0 && r.every != 0 {
+		r.every = promptEvery
+	}
+}
+
+// withoutTail goes on with packs alone, because the bucket takes those and refuses the tail. One refusal is not enough
+// for that: a token may have expired on the way.
 func (r *rhythm) withoutTail(why error) {
-	if r.refused = time.Now(); r.store.opts.UploadEvery == 0 {
-		r.every, r.unsure = 0, false // packs each second would cost twice as many requests, and many merges
+	if !r.denied {
+		r.denied = true
+		return
+	}
+	if r.refused = r.began; r.store.opts.UploadEvery == 0 && r.every != 0 {
+		r.every = refusedRetry // packs each second would cost twice as many requests, and many merges
 	}
 	r.store.events.emit(Event{Kind: EventFailed, Err: translate(why), Detail: "the bucket refuses objects under tail/, " +
-		"so records are uploaded as packs: when their file is full, when UploadEvery says, or when a caller waits"})
+		"so records are uploaded as packs: when their file is full, when UploadEvery says, or when a caller waits; " +
+		"the tail is tried again in an hour"})
 }
 
 // relieve has the open hot file cut and uploaded while the tail is crowded. The tail goes on meanwhile.
