@@ -97,8 +97,11 @@ type State struct {
 }
 
 // NewBucket returns a bucket that has not been looked at. The values of random must not repeat from life to life.
-func NewBucket(objects object.Store, random func() uint64) *Bucket {
-	b := &Bucket{objects: objects, random: random, gone: map[SnapshotKey]bool{}}
+func NewBucket(store object.Store, random func() uint64) *Bucket {
+	if _, paced := store.(*objects); !paced { // a server may want a pause between two puts of the head
+		store = &objects{Store: store}
+	}
+	b := &Bucket{objects: store, random: random, gone: map[SnapshotKey]bool{}}
 	b.wire.token, b.wire.pending = make(chan struct{}, 1), map[uint64]func(){}
 	binary.LittleEndian.PutUint64(b.taker[:8], random())
 	binary.LittleEndian.PutUint64(b.taker[8:], random()|1) // zero is none
