@@ -67,6 +67,7 @@ func (l *leading) keep(b *mover.Bucket) {
 	s := l.store
 	l.holder = lease.Hold(b.Head, lease.Config{
 		Lease: s.opts.lease(), Replaces: l.replaces, Now: s.opts.Now, Lost: s.journal.Depose, Tell: l.tell,
+		Disk: s.journal.Disk,
 	})
 	b.Lease = l.holder
 	s.journal.Under(l.holder)

@@ -120,7 +120,7 @@ func (c *candidate) fit(ctx context.Context) error {
 	return c.probe(ctx)
 }
 
-// probe finds out whether this machine may write to the bucket, and whether its server honours conditions.
+// probe finds out whether this machine may write to the bucket and list it, and whether its server honours conditions.
 func (c *candidate) probe(ctx context.Context) error {
 	if c.probed {
 		return nil
@@ -129,6 +129,9 @@ func (c *candidate) probe(ctx context.Context) error {
 	defer cancel()
 	tier := cold.Open(cold.Config{Store: c.opts.Cold, Random: c.random})
 	_, err := tier.Probe(limited)
+	if err == nil {
+		err = cold.MayList(limited, c.opts.Cold)
+	}
 	if err != nil && limited.Err() != nil {
 		err = fmt.Errorf("probe the bucket: %w: no answer within %v", object.ErrUnavailable, probeWithin)
 	}

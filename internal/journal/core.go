@@ -19,6 +19,7 @@ type core struct {
 
 	cfg     Config
 	lease   Lease         // nil if there is none
+	onDisk  atomic.Uint64 // counts the beginnings and ends of the leader's writes; see Journal.Disk
 	epoch   uint64        // of every frame of this life
 	view    bool          // nothing is locked and nothing may be written: files can change underneath
 	changed mark.Mark     // counts up whenever the coordinator may have something to do

@@ -328,6 +328,8 @@ func (ld *leader) tellReach() {
 // batch could be taken for a torn write. It is not synced: losing it loses no data. A failure is left to the next
 // round, which writes to the same file.
 func (ld *leader) writeMark() {
+	ld.onDisk.Add(1)
+	defer ld.onDisk.Add(1)
 	f := ld.file
 	ld.unmarked = false
 	ld.mark = segment.AppendMark(ld.mark[:0])

@@ -38,6 +38,8 @@ type writing struct {
 // writePart completes the frames of one slot for their offsets in f, writes them and syncs. A file that holds nothing
 // yet gets its roll frame first.
 func (ld *leader) writePart(r *round, f *File, part []span) error {
+	ld.onDisk.Add(1)
+	defer ld.onDisk.Add(1)
 	h, err := f.Open()
 	if err != nil {
 		return err

@@ -21,6 +21,14 @@ func (j *Journal) Under(l Lease) { j.lease = l }
 // Depose makes the journal refuse all frames with err, because another machine has taken over. It reports no event.
 func (j *Journal) Depose(err error) { j.makeReadOnly(err) }
 
+// Disk returns the number of the write and sync that is under way, 0 for none, and why the journal is read-only.
+func (j *Journal) Disk() (write uint64, err error) {
+	if n := j.onDisk.Load(); n%2 == 1 {
+		write = n
+	}
+	return write, j.Err()
+}
+
 // RefuseCallers refuses the records and decisions of callers with ErrClosed from now on. The store's own decisions
 // are still accepted, so that it can upload what it has.
 func (j *Journal) RefuseCallers() {

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,10 @@ type Config struct {
 	Lease    cold.Lease
 	Replaces *cold.Head       // see cold.Tenancy
 	Now      func() time.Time // the wall clock
+
+	// Disk returns a number for the write that is under way, 0 for none, and why the machine takes no more appends. The
+	// lease is not renewed after such an error, nor while one write lasts for longer than the lease. It may be nil.
+	Disk func() (write uint64, err error)
 
 	// Lost is called once, before any caller learns from the Holder that the lease is lost. It must not wait. It may be
 	// nil.
@@ -206,6 +211,7 @@ func (h *Holder) renew(ctx context.Context) {
 	case <-h.renewals.Reached(1):
 	case <-ctx.Done():
 	}
+	disk := diskWatch{look: h.cfg.Disk, patience: h.cfg.Lease.Length}
 	for ctx.Err() == nil && !h.lost.Load() {
 		changed := h.changed.At() // an append may be the first to see that the wall clock has jumped
 		if due := h.term.Load().Due(h.now()); due > 0 {
@@ -213,13 +219,44 @@ func (h *Holder) renew(ctx context.Context) {
 			continue
 		}
 		next := time.Now().Add(min(time.Second, h.cfg.Lease.Length/12))
-		if err := h.bucket.Renew(ctx); errors.Is(err, cold.ErrFenced) {
+		err := disk.trouble()
+		if err == nil {
+			err = h.bucket.Renew(ctx)
+		} else {
+			err = cmp.Or(h.bucket.Replaced(ctx), err)
+		}
+		if errors.Is(err, cold.ErrFenced) {
 			h.Lose(err)
 		} else if err != nil && ctx.Err() == nil {
 			h.update(func(s *Status) { s.Trouble = err })
 		}
 		sleep(ctx, time.Until(next), nil)
 	}
+}
+
+// diskWatch finds out whether another machine would serve better, because the disk of this one has failed or hangs.
+type diskWatch struct {
+	look     func() (uint64, error) // see Config.Disk
+	patience time.Duration
+	write    uint64    // the one that was under way at the last look
+	since    time.Time // when it was first seen
+}
+
+// trouble returns why the lease is not to be renewed, or nil.
+func (d *diskWatch) trouble() error {
+	if d.look == nil {
+		return nil
+	}
+	write, err := d.look()
+	if write == 0 || write != d.write {
+		d.write, d.since = write, time.Now()
+	} else if lasts := time.Since(d.since); err == nil && lasts >= d.patience {
+		err = fmt.Errorf("a write to its disk has not ended for %v", lasts.Round(time.Second))
+	}
+	if err != nil {
+		return fmt.Errorf("this machine leaves the turn to another: %w", err)
+	}
+	return nil
 }
 
 // report notices when the lease runs out, and calls Tell. A slow listener holds up no renewal.

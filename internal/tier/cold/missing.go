@@ -60,6 +60,19 @@ func Sizes(ctx context.Context, objects object.Store) (map[string]int64, error) 
 	return sizes, nil
 }
 
+// MayList returns an error if a listing fails that a restore needs. It reads one page of each.
+func MayList(ctx context.Context, objects object.Store) error {
+	for _, prefix := range []string{"packs/", tailPrefix} {
+		for _, err := range objects.List(ctx, prefix) {
+			if err != nil {
+				return fmt.Errorf("list %s in the bucket: %w", prefix, err)
+			}
+			break
+		}
+	}
+	return nil
+}
+
 // Lacks sets the packs whose uploads are shipped but whose objects are missing, from the next head on. The ids are in
 // ascending order.
 func (b *Bucket) Lacks(packs []uint64) {

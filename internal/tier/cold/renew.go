@@ -132,6 +132,16 @@ func (b *Bucket) Renew(ctx context.Context) error { return b.putAgain(ctx, false
 // the call on, whatever it returns.
 func (b *Bucket) GiveBack(ctx context.Context) error { return b.putAgain(ctx, true) }
 
+// Replaced returns ErrFenced if a look at the head shows that another life has taken the bucket, and otherwise nil. It
+// is for an owner that does not renew. Any goroutine may call it.
+func (b *Bucket) Replaced(ctx context.Context) error {
+	own := b.State().Head
+	if h, err := b.Look(ctx); err == nil && h.Taker != b.taker && h.Serial > own.Serial {
+		return b.deposed(&h, own.Claim)
+	}
+	return nil
+}
+
 func (b *Bucket) putAgain(ctx context.Context, givenBack bool) error {
 	w := &b.wire
 	if err := w.acquire(ctx); err != nil {
