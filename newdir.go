@@ -70,6 +70,8 @@ func (d *newDir) leave() error {
 
 // foreign are the files that a directory may have before it holds a store: those of a new file system, and those that
 // the command keeps there or left there when it was killed.
-var foreign = []string{"lost+found", "aof.toml", "tokens.toml", "tokens.toml.lock", "tokens.toml.tmp", "first.token", "first.token.lock", "first.token.tmp", "history.json.gz", "history.json.gz.lock", "history.json.gz.tmp",
+var foreign = []string{
+	"lost+found", "aof.toml", "tokens.toml", "tokens.toml.lock", "tokens.toml.tmp", "first.token",
+	"first.token.lock", "first.token.tmp", "history.json.gz", "history.json.gz.lock", "history.json.gz.tmp",
 	"pair.txt", "pair.txt.lock", "pair.txt.tmp",
 }

@@ -48,7 +48,7 @@ func contents(t *testing.T, s *aof.Store) string {
 	var b strings.Builder
 	for _, name := range kit.StreamNames(s) {
 		st := kit.Stream(t, s, name)
-		fmt.Fprintln(&b, name, st.Bounds(), st.Info().Metadata)
+		fmt.Fprintln(&b, name, st.Bounds(), string(st.Info().Metadata))
 		r := kit.Reader(t, st, aof.ReaderOptions{ToNewest: true})
 		for rec, err := r.Next(kit.Ctx); err == nil; rec, err = r.Next(kit.Ctx) {
 			fmt.Fprintln(&b, rec.Seq, rec.Time.UnixMilli(), rec.EventTime.Unix(), len(rec.Data), r.Cursor())
