@@ -123,8 +123,13 @@ func (r *probeReport) text(w io.Writer) {
 		name string
 		does bool
 	}{
-		{"write", r.Write}, {"read", r.Read}, {"if absent", r.IfAbsent}, {"if match", r.IfMatch},
-		{"fresh", r.Read && r.IfMatch && !r.Stale && r.Step != "fresh"}, {"checksum", r.Checksum}, {"delete", r.Delete},
+		{"write", r.Write},
+		{"read", r.Read},
+		{"if absent", r.IfAbsent},
+		{"if match", r.IfMatch},
+		{"fresh", r.Read && r.IfMatch && !r.Stale && r.Step != "fresh"},
+		{"checksum", r.Checksum},
+		{"delete", r.Delete},
 	} {
 		if s.does {
 			rows = append(rows, s.name+"\tyes")

@@ -52,8 +52,12 @@ func TestBusyRequestsOfACallerTakeTurns(t *testing.T) {
 			body, others   int
 			waits          bool
 		}{
-			{"x", "POST", 100, 100, false}, {"x", "POST", 5000, 100, true}, {"y", "POST", 5000, 100, false},
-			{"x", "GET", 0, 100, true}, {"x", "GET", 0, fewRequests - 1, false}, {"y", "GET", 0, 100, false},
+			{"x", "POST", 100, 100, false},
+			{"x", "POST", 5000, 100, true},
+			{"y", "POST", 5000, 100, false},
+			{"x", "GET", 0, 100, true},
+			{"x", "GET", 0, fewRequests - 1, false},
+			{"y", "GET", 0, 100, false},
 		} {
 			body, w := strings.NewReader(strings.Repeat("r", row.body)), httptest.NewRecorder()
 			r := httptest.NewRequestWithContext(t.Context(), row.method, "/v1/streams/s/records", body)
