@@ -132,7 +132,7 @@ func TestEachCallOnAFollowerGoesToTheLifeThatLeads(t *testing.T) {
 		kit.Expect(t, "trim", st.TrimBefore(kit.Ctx, 1), nil)
 		kit.Expect(t, "limit", st.SetRetention(kit.Ctx, &aof.Retention{MaxRecords: 1000}), nil)
 		kit.Expect(t, "upload", b.store.Upload(kit.Ctx), nil)
-		synctest.Wait()
+		kit.PassTime(3 * time.Minute) // Forget waits for the late puts of the former leader
 		last := []string{"Store.DeleteStream", "Store.Forget", "Stream.Delete"}
 		eachMethod(func(name, method string, of func(*aof.Store, *aof.Stream) any) {
 			if slices.Contains(last, name) || name == "Store.Backup" { // that is BackupArchive into a directory
