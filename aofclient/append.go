@@ -73,6 +73,7 @@ func (st *Stream) append(ctx context.Context, l *load) (aof.Seq, error) {
 		st.lane.leave(l)
 	}
 	if l.err == nil && l.ack == aof.AckBucket {
+		defer st.lane.release(l)
 		if err := l.wait.share(ctx); errors.As(err, new(*takenBackError)) {
 			return 0, err
 		} else if err != nil {

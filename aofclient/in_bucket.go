@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -73,6 +74,7 @@ func (w *bucketWait) acrossTakeover(ctx context.Context) error {
 		if w.again == nil || !errors.Is(err, aof.ErrClosed) && !errors.Is(err, aof.ErrFenced) {
 			return err
 		}
+		w.st.lane.awaitOpen(ctx, 0, w.first)
 		if rest.wait(ctx, 0, nil) != nil {
 			return inVain(ctx, err)
 		}
@@ -90,6 +92,35 @@ func (w *bucketWait) acrossTakeover(ctx context.Context) error {
 		}
 	}
 	return w.verdict
+}
+
+// awaitOpen waits for the open appends with records in [from, before), and reports whether there were any. A new leader
+// takes repeated appends only in their order, and a later append would take their seqs. It also ends with ctx.
+func (ln *lane) awaitOpen(ctx context.Context, from, before aof.Seq) (waited bool) {
+	ln.mu.Lock()
+	open := slices.Clone(ln.open)
+	ln.mu.Unlock()
+	for _, l := range open {
+		if l.wait.last < from || l.wait.first >= before {
+			continue
+		}
+		waited = true
+		select {
+		case <-l.over:
+		case <-ctx.Done():
+		}
+	}
+	return waited
+}
+
+// release takes an append from the open ones.
+func (ln *lane) release(l *load) {
+	ln.mu.Lock()
+	defer ln.mu.Unlock()
+	if i := slices.Index(ln.open, l); i >= 0 {
+		ln.open = slices.Delete(ln.open, i, i+1)
+		close(l.over)
+	}
 }
 
 // share is poll for one of the appends that travelled together.

@@ -42,6 +42,8 @@ type lane struct {
 	next aof.Seq
 	// known is the last record that is known to be durable, for Options.SoleWriter: a server that has less went back.
 	known aof.Seq
+	// open are the appends that wait for the bucket, and are repeated at the next leader of a pair.
+	open []*load
 }
 
 // load is what one call appends. first and err are written before done is closed, and read after it.
@@ -54,6 +56,7 @@ type load struct {
 	ack     aof.Ack
 	wait    *bucketWait // with aof.AckBucket, once the records are durable
 	done    chan struct{}
+	over    chan struct{} // while it is among the lane's open ones; closed when its caller returns
 	first   aof.Seq
 	err     error
 
@@ -209,6 +212,9 @@ func (f *flight) fly() {
 		err := f.carry(rq)
 		var faster *aof.MismatchError
 		if errors.As(err, &faster) && !errors.Is(err, aof.ErrUnsettled) {
+			if counted && faster.Next < rq.expect && ln.awaitOpen(f.ctx, faster.Next, rq.expect) {
+				continue // the records that the new leader lacked may be there now
+			}
 			if behind := ln.learned(faster); behind != nil {
 				err = behind
 			} else if counted && faster.Next != rq.expect {
@@ -428,6 +434,9 @@ func (f *flight) share(at aof.Seq, err error) {
 				l.err = err
 			default:
 				l.first, l.wait, l.body = at, f.wait, nil
+				if f.wait != nil && f.wait.again != nil {
+					l.over, f.lane.open = make(chan struct{}), append(f.lane.open, l)
+				}
 			}
 			close(l.done)
 		}

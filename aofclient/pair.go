@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/aof2/aof"
@@ -32,6 +33,7 @@ const (
 type pair struct {
 	c        *Client
 	machines []*machine
+	twoLead  atomic.Bool // the Logger knows that several machines lead
 
 	mu       sync.Mutex
 	current  *machine
@@ -151,9 +153,16 @@ func (p *pair) searchLocked() <-chan struct{} {
 		ctx, cancel := context.WithTimeout(p.c.life, searchWait)
 		defer cancel()
 		var asking sync.WaitGroup
+		var leaders atomic.Int32
 		words := make(chan word, len(p.machines))
 		for _, m := range p.machines {
-			asking.Go(func() { words <- p.ask(ctx, m) })
+			asking.Go(func() {
+				w := p.ask(ctx, m)
+				if w.rank == leads && leaders.Add(1) == 2 && !p.twoLead.Swap(true) {
+					p.c.o.Logger.LogAttrs(ctx, slog.LevelWarn, wire.TwoLead, slog.String("server", m.base.String()))
+				}
+				words <- w
+			})
 		}
 		p.settle(bestOf(words, current))
 		asking.Wait() // a late answer may tell of a token that is refused

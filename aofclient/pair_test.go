@@ -233,6 +233,28 @@ func TestAWaitForTheBucketGoesOnAtTheNextLeader(t *testing.T) {
 	}
 }
 
+// None of these appends has returned when the leader fails, so no caller may hear that acknowledged records are gone.
+func TestAppendsThatWaitForTheBucketAreRepeatedInTheirOrder(t *testing.T) {
+	inPair(t, aofclient.Options{SoleWriter: true}, func(p *twoMachines) {
+		p.bucket.SetScript(kit.Away)
+		p.takeOver()
+		ctx, cancel := context.WithTimeout(p.t.Context(), 2*lease)
+		defer cancel()
+		var callers sync.WaitGroup
+		for i, text := range []string{"2", "3", "4", "5", "6", "7"} {
+			p.deaf.Store(text == "7")
+			callers.Go(func() {
+				if seq, err := p.append(ctx, aof.AckBucket, text); err != nil || seq != aof.Seq(i+2) {
+					p.t.Errorf("record %s has seq %d: %v", text, seq, err)
+				}
+			})
+			kit.PassTime(100 * time.Millisecond)
+		}
+		callers.Wait()
+		p.has("one 2 3 4 5 6 7")
+	})
+}
+
 func TestASoleWriterHearsOfRecordsThatATakeoverTookBack(t *testing.T) {
 	inPair(t, aofclient.Options{SoleWriter: true}, func(p *twoMachines) {
 		p.bucket.SetScript(kit.Away)
@@ -297,6 +319,19 @@ func TestAFollowerThatRefusesTheTokenIsToldOfOnce(t *testing.T) {
 		}
 	})
 	equal(t, strings.Count(log.text.String(), "refuses the token"), 1)
+}
+
+func TestTwoLeadersAreToldOfOnce(t *testing.T) {
+	var log lockedLog
+	inPair(t, aofclient.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(p *twoMachines) {
+		for _, b := range []http.HandlerFunc{following, leading(p.a.h), leading(p.a.h)} {
+			p.b.instead(b)
+			_, err := p.client.Terms(p.soon(), "")
+			check(p.t, err)
+			kit.PassTime(time.Minute)
+		}
+	})
+	equal(t, strings.Count(log.text.String(), "both machines say that they lead"), 1)
 }
 
 func TestAddressesOfAPair(t *testing.T) {

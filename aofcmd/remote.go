@@ -231,7 +231,7 @@ func (o *outage) Enabled(_ context.Context, l slog.Level) bool { return l >= slo
 
 // Handle implements slog.Handler.
 func (o *outage) Handle(_ context.Context, r slog.Record) error {
-	if r.Message == wire.FollowerRefuses {
+	if r.Message == wire.FollowerRefuses || r.Message == wire.TwoLead {
 		o.app.note("%s", r.Message)
 		return nil
 	}

@@ -22,6 +22,9 @@ const (
 // FollowerRefuses is the message with which a client warns of tokens that differ between the machines of a pair.
 const FollowerRefuses = "a machine that may take over refuses the token: both need the same file of tokens"
 
+// TwoLead is the message with which a client warns of two machines that are no pair.
+const TwoLead = "both machines say that they lead, so they may keep two logs: see that both have the same bucket"
+
 // between finds a comma that stands before a URL. A path may have other commas.
 var between = regexp.MustCompile(`\s*,\s*(\w+:)`)
 
