@@ -27,6 +27,10 @@ those in --dir on this machine. If the command is interrupted, repeat it: no rec
 appended twice. It needs the rights to read, append and create. A stream that has been
 deleted since is left out. Deletions, trims and limits are not repeated.
 
+A writer whose append had no answer may have sent it again. So if a stream has got records
+with the same bytes since the takeover, aof kept append refuses, until --equal says what to
+do: skip suits records with an id in them, and append those that may be equal by chance.
+
 Only you delete what is kept: remove its directory. aof forget clears a stream there too.
 
 With --json, the list is one object, and append prints one for each directory. A stream may
@@ -35,10 +39,11 @@ damaged, problem and appended:
   {"kept":[{"dir":"aof-data/kept/20260102T030405Z","since":"2026-01-02T03:04:05Z",
    "to":"logs-2","records":2,"bytes":90112,
    "streams":[{"stream":"s","records":2,"first":8,"last":9}]}]}
-  {"dir":"aof-data/kept/20260102T030405Z","appended":2,"before":0,"left_out":0}`
+  {"dir":"aof-data/kept/20260102T030405Z","appended":2,"before":0,"left_out":0,"equal":0}`
 
 func keptCommand(a *app) *cobra.Command {
-	return a.jsonFlag(a.changeFlags(&cobra.Command{
+	var equal string
+	cmd := a.jsonFlag(a.changeFlags(&cobra.Command{
 		Use:       "kept [print [STREAM] | append]",
 		Short:     "List, print or append again what a takeover took back",
 		Long:      keptHelp,
@@ -57,6 +62,9 @@ func keptCommand(a *app) *cobra.Command {
 				return usagef("for example: aof kept, aof kept print [STREAM], aof kept append",
 					"aof kept does not know what %s means", spaced(args))
 			}
+			if equal != "" && (verb != "append" || equal != equalSkip && equal != equalAppend) {
+				return usagef("for example: aof kept append --equal skip", "--equal is skip or append, for aof kept append")
+			}
 			if verb != "append" && a.serverURL != "" {
 				return usagef("run it on the machine that has lost its turn, without --server",
 					"only aof kept append uses a server, because what is kept lies in a directory")
@@ -68,12 +76,14 @@ func keptCommand(a *app) *cobra.Command {
 			case verb == "print":
 				return printKept(cmd.Context(), a, all, stream)
 			case verb == "append":
-				return appendKept(cmd.Context(), a, all)
+				return appendKept(cmd.Context(), a, all, equal)
 			}
 			list := listOfKept(a.dir, all)
 			return a.report(list, list.text)
 		},
 	}))
+	cmd.Flags().StringVar(&equal, "equal", "", "`WHAT` to do with records that their stream has got since: skip or append")
+	return cmd
 }
 
 // printKept has cat print each kept store.

@@ -2,6 +2,7 @@ package aofcmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,6 +32,8 @@ const (
 type againState struct {
 	From map[uint32]aof.Seq `json:"from"` // by the id of the stream in the kept store
 	Done time.Time          `json:"done,omitzero"`
+
+	Equal string `json:"equal,omitempty"` // the flag --equal of the first attempt that had it
 }
 
 func readAgain(dir string) (againState, error) {
@@ -88,7 +91,7 @@ func openerOfServer(s *remote) againOpener {
 }
 
 // appendKept appends the records of all kept stores to the store that leads.
-func appendKept(ctx context.Context, a *app, all []aof.Kept) error {
+func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error {
 	if len(all) == 0 {
 		a.note("nothing is kept in %s", a.dir)
 		return nil
@@ -98,8 +101,10 @@ func appendKept(ctx context.Context, a *app, all []aof.Kept) error {
 	}
 	run := func(open againOpener) error {
 		for _, k := range all {
-			g := &again{Dir: filepath.Join(a.dir, k.Dir), kept: k, open: open, note: a.note}
-			if err := g.run(ctx); err != nil {
+			g := &again{Dir: filepath.Join(a.dir, k.Dir), kept: k, open: open, note: a.note, equal: equal}
+			if err := g.run(ctx); errors.Is(err, errEqual) {
+				return err
+			} else if err != nil {
 				far := fmt.Sprintf("%s of %s appended again", plural(g.Appended, "record"), g.Dir)
 				return &stoppedError{far: far, do: "the same command goes on from there, and appends nothing twice", err: err}
 			}
@@ -137,7 +142,9 @@ type again struct {
 	Appended uint64 `json:"appended"`
 	Before   uint64 `json:"before"`   // records that the streams had already
 	LeftOut  uint64 `json:"left_out"` // records of streams that have been deleted since
+	Equal    uint64 `json:"equal"`    // records that --equal skip has left out
 
+	equal   string // the flag
 	kept    aof.Kept
 	open    againOpener
 	note    noter
@@ -148,6 +155,7 @@ type again struct {
 type againTarget struct {
 	againStream
 	searched, next aof.Seq
+	got            map[fingerprint]int // the records that others have appended since the takeover
 }
 
 func (g *again) run(ctx context.Context) error {
@@ -182,6 +190,9 @@ func (g *again) run(ctx context.Context) error {
 	if err := g.find(ctx, v, &state); err != nil {
 		return err
 	}
+	if err := g.decide(ctx, v, &state); err != nil {
+		return err
+	}
 	if err := g.send(ctx, v); err != nil || g.LeftOut > 0 {
 		return err
 	}
@@ -189,7 +200,7 @@ func (g *again) run(ctx context.Context) error {
 	return state.write(g.Dir)
 }
 
-// find opens the streams that get records, and writes down where they stand.
+// find opens the streams that get records, and notes where they stand.
 func (g *again) find(ctx context.Context, v *aof.View, state *againState) error {
 	g.targets = map[string]*againTarget{}
 	for _, s := range g.kept.Streams {
@@ -212,9 +223,14 @@ func (g *again) find(ctx context.Context, v *aof.View, state *againState) error 
 		if from := state.From[info.ID]; from == 0 || from > next {
 			state.From[info.ID] = next
 		}
-		g.targets[s.Name] = &againTarget{againStream: st, searched: state.From[info.ID], next: next}
+		t := &againTarget{againStream: st, searched: state.From[info.ID], next: next}
+		if g.targets[s.Name] = t; cmp.Or(state.Equal, g.equal) != equalAppend {
+			if err := t.learn(ctx, &s); err != nil {
+				return err
+			}
+		}
 	}
-	return state.write(g.Dir)
+	return nil
 }
 
 // send appends the records in their order. A batch has records of one stream that follow each other.
@@ -234,6 +250,10 @@ func (g *again) send(ctx context.Context, v *aof.View) error {
 		t := g.targets[rec.Stream]
 		if t == nil {
 			g.LeftOut++
+			continue
+		}
+		if takeEqual(t.got, rec.Data) {
+			g.Equal++
 			continue
 		}
 		if size += len(rec.Data); t != to || size > againBytes || len(batch) == againRecords {
@@ -300,6 +320,9 @@ func (g *again) text(w io.Writer) {
 	fmt.Fprintf(w, "%s: %s appended again", g.Dir, plural(g.Appended, "record"))
 	if g.Before > 0 {
 		fmt.Fprintf(w, ", %d before", g.Before)
+	}
+	if g.Equal > 0 {
+		fmt.Fprintf(w, ", %d skipped as equal", g.Equal)
 	}
 	if g.LeftOut > 0 {
 		fmt.Fprintf(w, ", %d left out", g.LeftOut)

@@ -86,6 +86,21 @@ func TestAFollowerAppendsWhatItKeptAtTheLeader(t *testing.T) {
 	}
 }
 
+func TestKeptRecordsThatTheirWriterSentAgainAreNotAppendedUnasked(t *testing.T) {
+	for what, want := range map[string]string{"skip": "a8\na8\na9\n", "append": "a8\na8\na8\na9\n"} {
+		c := newCLI(t)
+		c.okPipe("1\n2\n3\n4\n5\n6\n7\n8\na8\n", "append", "a")
+		c.ok("trim", "a", "--before", "9")
+		c.keep("a8", "a8", "a9")
+		c.fails(exitUsage, []string{"1 record", "stream a", "--equal skip"}, "kept", "append")
+		c.fails(exitUsage, []string{"skip or append"}, "kept", "append", "--equal", "yes")
+		c.ok("kept", "append", "--equal", what)
+		if got := c.ok("cat", "a"); got != want {
+			t.Errorf("with %s, the stream has %q", what, got)
+		}
+	}
+}
+
 // meddled is a stream that calls meddle in place of each append.
 type meddled struct {
 	againStream
