@@ -189,25 +189,30 @@ func boundsInBucket(ctx context.Context, s source, from aof.Seq) (aof.Bounds, er
 	return b, nil
 }
 
-// bucketLine is how far the bucket is behind. Only a program that has the store open knows that; otherwise it is "".
-func bucketLine(ctx context.Context, a *app, v *aof.View) string {
+// bucketLine is how far the bucket is behind, and lacks is how many records it lacks. Only a program that has the store
+// open knows that; otherwise they are "" and nil.
+func bucketLine(ctx context.Context, a *app, v *aof.View) (line string, lacks *uint64) {
 	if _, running := v.Running(); !running && !follows(a) {
-		return ""
+		return "", nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	var now wire.Now
 	if a.open != nil {
 		_ = a.open.CheckBucket(ctx) // the stats have the result
-		now.BucketHas = wire.BucketHas(new(a.open.Stats()))
+		stats := a.open.Stats()
+		now.BucketHas, now.OnlyRecords = wire.BucketHas(&stats), stats.OnlyHere.Records
 		now.SetPair(wire.OfPair(a.open))
 	} else {
 		o := a.newOnlooker()
 		defer o.client.CloseIdleConnections()
 		_ = o.ask(ctx, "/v1/store", &now) // the report stands without the line
 	}
-	if now.Pair != nil {
-		return now.Headline() + "\n" + now.Pair.Warns
+	if now.BucketHas != "" {
+		lacks = &now.OnlyRecords
 	}
-	return now.Headline()
+	if now.Pair != nil {
+		return now.Headline() + "\n" + now.Pair.Warns, lacks
+	}
+	return now.Headline(), lacks
 }

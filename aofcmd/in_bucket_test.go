@@ -55,6 +55,15 @@ func TestTheServerUploadsAsOftenAsItIsTold(t *testing.T) {
 	c.wantText(follower.line(), "s\t1")
 }
 
+func TestInfoDoesNotCountWhatTheTailHasAsOnlyHere(t *testing.T) {
+	c := newCLI(t)
+	c.serve("--cold", fileURL(t.TempDir()))
+	for range 3 { // the first upload is one of packs
+		c.okPipe("1\n", "append", "s", "--ack", "bucket")
+	}
+	c.wantText(c.ok("info"), "the bucket has everything\n", "only here  none")
+}
+
 func TestAckBucketIsRefusedWithoutABucket(t *testing.T) {
 	c := newCLI(t)
 	c.wantFailure(c.pipe("1\n", "append", "s", "--ack", "bucket"), exitUsage, "needs a bucket")

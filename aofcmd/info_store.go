@@ -24,8 +24,8 @@ uploaded, and objects of removed packs to be erased. For the next file or pack i
 shows how long ago its newest record was accepted. What is waiting to be merged or
 hydrated, and how long work took, is known only to the program that uses the store.
 
-"only here" (with a bucket) are the records that the bucket does not have. They include
-those of the open file, which is uploaded when it is full, or by aof upload.
+"only here" (with a bucket) are the records that the bucket does not have. Unless a program
+serves the store, all records count that are in no uploaded pack, also those in the tail.
 info does not ask the bucket whether it still has the others: aof verify --objects does.
 It only says if the directory of a bucket is not there, with --json as bucket_gone.
 If a program serves the store, the first line is its word on how far the bucket is behind,
@@ -122,8 +122,9 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 			r.ColdPacks, r.Cold = r.ColdPacks+1, r.Cold+p.Bytes
 		}
 	}
+	line, lacks := bucketLine(ctx, a, v)
 	if n, uploads := onlyHere(v); a.bucket == "" && !follows(a) && (uploads || a.settings.Given.Bucket != "") {
-		if r.OnlyHere = &n; uploads {
+		if r.OnlyHere = cmp.Or(lacks, &n); uploads { // the directory does not say what the tail has
 			r.Gone = goneDirectory(a.settings.Given.Bucket)
 		}
 	}
@@ -134,7 +135,7 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 		return err
 	}
 	return a.report(r, func(w io.Writer) {
-		if line := bucketLine(ctx, a, v); line != "" {
+		if line != "" {
 			fmt.Fprintln(w, line)
 		}
 		screenOf(a.out).drawTiers(w, tierBytes{aof.TierHot, r.Hot}, tierBytes{aof.TierWarm, r.Warm}, tierBytes{aof.TierCold, r.Cold})
