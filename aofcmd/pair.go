@@ -136,6 +136,12 @@ func opener(ctx context.Context, a *app, bucket object.Store) func(*aof.Options)
 		return open
 	}
 	err := stoppedPair(a.dir, why)
+	if a.pair.role == wire.RoleLapsed { // the verb waits for the lease as it does for a server
+		err = &failure{
+			code: exitUnavailable, err: aof.ErrLocked, what: wire.WhyNotHere(&aof.Turn{Leads: true}),
+			do: "`aof top` says what is wrong with the bucket",
+		}
+	}
 	if a.log != nil { // aof serve has nothing to wait for
 		err = usagef("give it the same --lease as the other machine, or end the pair with --lease none",
 			"%s is the directory of one machine of a pair (%s), and no lease is set", a.dir, why)

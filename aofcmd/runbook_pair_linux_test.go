@@ -50,6 +50,7 @@ func (o *onCall) lapses() (back func()) {
 	back = o.withoutBucket()
 	o.findsAmong("lapsed", true)
 	o.fails(exitUnavailable, []string{"lease", "run out"}, "trim", "orders", "--before", "2")
+	o.fails(exitUnavailable, []string{"lease", "run out"}, "append", "orders", "--lock-wait", "0")
 	return back
 }
 
