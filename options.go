@@ -64,7 +64,7 @@ type Options struct {
 	// a store to work, or for one hot file of the given size, is ErrInvalid, and the error names the minimum. A budget
 	// below what the store already takes is allowed: appends and new streams are refused until trimming has made room.
 	// Trims are accepted with any budget. The few small files and snapshots that they need may exceed a budget that was
-	// lowered.
+	// lowered. A takeover writes the whole tail of the bucket to the disk, whatever the budget.
 	HotBudget int64
 	// WarmBudget limits the disk space of packs. Like HotBudget it counts allocated bytes and is
 	// never exceeded. If a pack has no room, its hot file stays, so hot files fill up. 0 means that
