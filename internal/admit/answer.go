@@ -24,11 +24,11 @@ func (e *BlockError) Error() string { return "journal: " + blocks[e.Block] }
 
 // blocks are the texts of the reasons. They may stand in a log, as the reason why nothing is uploaded for now.
 var blocks = [...]string{
-	Lapsed: "the lease has run out",
-	"nothing is waited for",
-	"the next hot file is not ready yet",
-	"waits until what was accepted is on the disk",
-	"waits for room for another hot file",
+	0:         "nothing is waited for",
+	Rollover:  "the next hot file is not ready yet",
+	Flush:     "waits until what was accepted is on the disk",
+	Admission: "waits for room for another hot file",
+	Lapsed:    "the lease has run out",
 }
 
 // StaleError refuses a call because the last attempt to prepare a file failed. That failure may be out of date, so
