@@ -2,7 +2,7 @@
 # continuous integration run the same lines.
 
 .DEFAULT_GOAL := help
-.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak upgrade alerts bench page bench-quick bench-against baseline demo man dist deb dist-test cross ci clean
+.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair upgrade alerts bench page bench-quick bench-against baseline demo man dist deb dist-test cross ci clean
 
 BENCHTIME ?= 1s
 OUT ?= bench/results
@@ -35,8 +35,11 @@ crash: ## The simulator's long run: a million crash points
 kernel: ## Real kernels, long (root): kill -9, ext4 and XFS shut down under load, EIO, ENOSPC
 	AOF_TESTS=long KERNEL_TIMEOUT=12h .ci/run kernel
 
-soak: ## Two hours of mixed load, kills and full disks (root; without, no full disks): AOF_SOAK=1m make soak is shorter
+soak: soak-pair ## Two hours of mixed load, kills and full disks (root; without, no full disks): AOF_SOAK=1m make soak is shorter
 	AOF_SOAK=$${AOF_SOAK:-2h} go test -count=1 -v -timeout 0 -run '^TestHoursOfMixedLoad' ./test/kernel
+
+soak-pair: ## The first part of soak: 200 takeovers of a pair over a real S3 server (root; without, a proxy cuts the lines)
+	cd object/s3/s3test && AOF_SOAK=$${AOF_SOAK:-2h} go test -count=1 -v -timeout 0 -run '^TestAPairIsTakenOver'
 
 alerts: ## Run the alerts of ops/prometheus on stores to which it does what each is about; builds Prometheus first
 	.ci/run alerts

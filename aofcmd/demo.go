@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/demo"
+	"github.com/aof2/aof/internal/drill"
 	"github.com/aof2/aof/internal/human"
 )
 
@@ -37,15 +39,25 @@ those of segments, and verified is that of verify:
    "streams":[{"stream":"text-1","lines":9,"acknowledged":5,"came_back":6,
    "missing":0,"different":0,"end":9,"from_bucket":3,"from_packs":1,
    "from_hot_files":5,"same":true,"restored":true}],"bucket":"file:///d/bucket",
-   "uploaded_packs":40,"uploaded_bytes":9000,"seconds":2.5,"verified":{...},"packs":[...],"files":[...]}`
+   "uploaded_packs":40,"uploaded_bytes":9000,"seconds":2.5,"verified":{...},"packs":[...],"files":[...]}
+
+With --pair, it shows two servers over one bucket instead, on loopback, while clients append.
+The leader is ended with kill -9 and SIGTERM in turn, and the other takes over. At the end,
+each acknowledged record has to be in the log once, or kept by the server that was killed:
+  {"ok":true,"dir":"d","kept":false,"takeovers":[{"fault":"kill -9","from":"logs-1",
+   "to":"logs-2","seconds":2.3,"kept_records":2}],"streams":[{"stream":"clicks",
+   "ack":"durable","acknowledged":9,"in_log":7,"kept":2,"missing":0,"twice":0,"failed":1}],
+   "violations":[],"seconds":20.5}`
 
 const demoExample = `  aof demo
   aof demo ~/notes --keep
-  aof demo /var/log --size 8 --json`
+  aof demo /var/log --size 8 --json
+  aof demo --pair`
 
 func (a *app) demoCommand() *cobra.Command {
 	o := demo.Options{Writer: demoWriter}
 	size := number{value: demo.Size >> 20, least: 1, set: true}
+	pair, takeovers := false, number{least: 1}
 	cmd := &cobra.Command{
 		Use:     "demo [FILE|DIRECTORY]",
 		Short:   "Append, get killed, recover, restore, compare: the whole promise in a minute",
@@ -59,13 +71,48 @@ func (a *app) demoCommand() *cobra.Command {
 			if cmd.Flags().Changed("dir") {
 				o.Parent = a.dir
 			}
+			switch {
+			case pair && (len(args) > 0 || cmd.Flags().Changed("size")):
+				return usagef("run `aof demo --pair` without it", "the demo of a pair reads no text, and has no --size")
+			case pair:
+				return demoPair(cmd.Context(), a, &drill.Demo{Parent: o.Parent, Keep: o.Keep, Takeovers: int(takeovers.value)})
+			case takeovers.set:
+				return usagef("add --pair", "--takeovers is for the demo of a pair")
+			}
 			o.Size = int64(size.value) << 20
 			return a.demo(cmd.Context(), o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.Keep, "keep", false, "keep the directory, to look at")
 	cmd.Flags().Var(&size, "size", "read at most this many MiB of text")
+	cmd.Flags().BoolVar(&pair, "pair", false, "show a pair of servers, whose leader is killed again and again")
+	cmd.Flags().Var(&takeovers, "takeovers", "with --pair: end the leader so many times; the default is 6")
 	return a.jsonFlag(cmd)
+}
+
+// demoFailed is the advice after a demo that has found a broken promise.
+const demoFailed = "please report this with the output above; run again with --keep to keep the directory"
+
+func demoPair(ctx context.Context, a *app, d *drill.Demo) (err error) {
+	if d.Tell = a.out; a.json {
+		d.Tell = a.err
+	}
+	if d.Program, err = os.Executable(); err != nil {
+		return err
+	}
+	r, err := d.Run(ctx)
+	if err != nil {
+		return cmp.Or(ctx.Err(), err) // after Ctrl-C, the step that it ended is no news
+	}
+	if a.json {
+		if err := a.report(r, nil); err != nil {
+			return err
+		}
+	}
+	if !r.OK {
+		return &failure{code: exitDamage, what: "the demo failed: " + r.Violations[0], do: demoFailed}
+	}
+	return nil
 }
 
 // demoReport is the whole story in numbers.
@@ -99,7 +146,7 @@ func (a *app) demo(ctx context.Context, o demo.Options) error {
 		}
 	}
 	if !r.OK {
-		return &failure{code: exitDamage, what: r.Problem(), do: "please report this with the output above; run again with --keep to keep the directory"}
+		return &failure{code: exitDamage, what: r.Problem(), do: demoFailed}
 	}
 	return nil
 }

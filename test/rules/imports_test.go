@@ -22,6 +22,7 @@ var importTable = map[string]row{
 	"cmd/aof":        {code: []string{"aofcmd"}},
 	"cmd/demo":       {code: []string{"internal/demo"}},
 	"internal/demo":  {code: []string{".", "internal/human", "object"}},
+	"internal/drill": {code: []string{".", "aofclient", "internal/human", "object"}},
 	"internal/human": {},
 
 	// The parts of the command.
@@ -34,7 +35,7 @@ var importTable = map[string]row{
 	}},
 	"internal/records": {code: []string{"internal/human", "internal/logfile", "internal/wire"}},
 	"aofcmd": {
-		code:  []string{".", "aofclient", "aofhttp", "aofhttp/tokenfile", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/demo", "internal/follow", "internal/records", "internal/settings", "internal/serve", "internal/wire", "internal/human", "internal/tier/cold", "object", "object/location", "github.com/pelletier/go-toml/v2", "github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys/", "golang.org/x/term"},
+		code:  []string{".", "aofclient", "aofhttp", "aofhttp/tokenfile", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/demo", "internal/drill", "internal/follow", "internal/records", "internal/settings", "internal/serve", "internal/wire", "internal/human", "internal/tier/cold", "object", "object/location", "github.com/pelletier/go-toml/v2", "github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys/", "golang.org/x/term"},
 		tests: []string{"internal/kept", "aoftest", "object/objecttest", "test/kit", "internal/catalog", "internal/tier/cold", "github.com/klauspost/compress/zstd"},
 	},
 	"internal/checkup":  {code: []string{".", "internal/budget", "internal/wire", "internal/human", "object"}},
@@ -249,6 +250,7 @@ func TestImportsPointDownOnly(t *testing.T) {
 func TestTheTableKeepsTheRootOnTop(t *testing.T) {
 	shared := []string{
 		"internal/wire", "internal/serve", "internal/checkup", "internal/demo", "internal/settings", "internal/follow",
+		"internal/drill",
 	}
 	for dir, r := range importTable {
 		if !strings.HasPrefix(dir, "internal/") || slices.Contains(shared, dir) {
