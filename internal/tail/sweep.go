@@ -120,7 +120,7 @@ func (w *Writer) remove(ctx context.Context, o cold.Listed, awaited, empties boo
 	case !empties:
 		return false, nil
 	}
-	return w.packs.Empty(ctx, o.Object)
+	return w.packs.EmptyListed(ctx, o)
 }
 
 // Bar keeps the bytes of the hot files before file out of all later objects. It waits for a running put.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/aof2/aof"
@@ -179,4 +180,31 @@ func TestNothingReliesOnABucketThatGivesOldAnswers(t *testing.T) {
 			expectKeys(t, bucket, nil)
 		})
 	}
+}
+
+// Emptied objects stay for two minutes, and pile up if one takeover follows another.
+func TestForgetAsksNothingAboutPiecesThatAreEmptyAlready(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket, o := kit.WithBucket()
+		d, s, _ := tailed(t, o, 4)
+		d, _ = kit.BothNow(d, bucket, 1)
+		kit.Expect(t, "close", s.Close(), nil)
+		s, _ = kit.Open(t, d, o)
+		forget := func() {
+			kit.Create(t, s, "person")
+			kit.Expect(t, "forget", s.Forget(within(t, time.Minute), "person", aof.ForgetOptions{}), nil)
+		}
+		pieces := keysOf(bucket, "tail/")
+		if forget(); len(pieces) < 4 || !slices.Contains(bucket.Keys(), pieces[0]) {
+			t.Fatalf("of %v, the bucket has %v", pieces, bucket.Keys())
+		}
+		bucket.SetScript(func(r objecttest.Request) objecttest.Fault {
+			if slices.Contains(pieces, r.Key) {
+				t.Errorf("a request for %s", r.Key)
+			}
+			return objecttest.Fault{}
+		})
+		forget()
+		bucket.SetScript(nil)
+	})
 }

@@ -69,6 +69,16 @@ func (t *Tier) PutTail(ctx context.Context, o Object, b []byte) error {
 	return t.upload(ctx, o, object.Bytes(b))
 }
 
+// EmptyListed is Empty. It asks nothing about an object that the listing has shown to be empty already.
+func (t *Tier) EmptyListed(ctx context.Context, o Listed) (bool, error) {
+	if o.Size != 0 {
+		return t.Empty(ctx, o.Object)
+	}
+	ctx, done := t.within(ctx)
+	defer done()
+	return t.keepsOut(ctx)
+}
+
 // DeleteTail deletes an object of the tail.
 func (t *Tier) DeleteTail(ctx context.Context, o Object) error { return t.remote.delete(ctx, o.Key()) }
 
