@@ -1,9 +1,11 @@
 package s3test_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
 	"os"
@@ -57,9 +59,10 @@ func TestAPairIsTakenOverAgainAndAgain(t *testing.T) {
 	faults := []drill.Fault{
 		drill.Kill, drill.Terminate, freeze, s.cut(false), drill.Kill, drill.Terminate, freeze, s.cut(true),
 	}
-	for n, end := 0, time.Now().Add(length); n < most && time.Now().Before(end); n++ {
+	for n, end, last := 0, time.Now().Add(length), false; !last; n++ {
+		last = n+1 >= most || time.Now().After(end)
 		// Each round of faults begins one further, so that both machines meet each fault.
-		s.round(n, faults[(n+n/len(faults))%len(faults)])
+		s.round(n, faults[(n+n/len(faults))%len(faults)], last)
 	}
 	must(t, s.Stop(ctx))
 	verdict, err := s.Compare(ctx, bucketOf(t, server.Endpoint, owner, "pair"))
@@ -109,7 +112,7 @@ func startSoak(t *testing.T, server *s3test.Server, program string) *soak {
 }
 
 // round is one takeover. A person has records in the bucket before it, and is forgotten right after it.
-func (s *soak) round(n int, f drill.Fault) {
+func (s *soak) round(n int, f drill.Fault, last bool) {
 	t := s.t
 	ctx, done := context.WithTimeout(ctx, 5*time.Minute)
 	defer done()
@@ -132,20 +135,53 @@ func (s *soak) round(n int, f drill.Fault) {
 	takeover, err := s.Strike(ctx, f)
 	must(t, err)
 	s.Load.Quiet.Store(false)
-	began := time.Now()
-	if out, err := takeover.To.Command(ctx, "forget", name, "--yes").CombinedOutput(); err != nil {
-		t.Errorf("forget %s: %v: %s", name, err, out)
-	} else {
-		s.secrets = append(s.secrets, secret)
-		s.wantForgotten(secret)
-	}
-	forgot := time.Since(began)
+	forgetting, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	forgotten := s.forget(forgetting, takeover.To, name, secret)
+	gone := time.Since(takeover.At) - takeover.Took
 	if mathrand.N(4) == 0 { // the clients have to find the new leader while the old one is still away
 		must(t, s.Load.Resumed(ctx))
 	}
 	must(t, s.Mend(ctx, takeover))
-	t.Logf("%d. %s %s at %s: %s leads after %.2f s, and forgets in %.2f s", n+1, takeover.At.Format(clock), f.Name,
-		takeover.From.Name, takeover.To.Name, takeover.Took.Seconds(), forgot.Seconds())
+	t.Logf("%d. %s %s at %s: %s leads after %.2f s; the person is gone %.2f s later", n+1, takeover.At.Format(clock),
+		f.Name, takeover.From.Name, takeover.To.Name, takeover.Took.Seconds(), gone.Seconds())
+	rests := last || (n+1)%restsEvery == 0
+	if !rests {
+		giveUp()
+	}
+	if err := forgotten(); err != nil && (rests || !errors.Is(err, errGivenUp)) {
+		t.Errorf("forget %s: %v", name, err)
+	}
+	if rests {
+		s.wantForgotten(s.secrets...)
+	}
+}
+
+// restsEvery says after how many takeovers a forget runs to its end. That takes two minutes, in which late puts may
+// arrive. Only such a rest lets a leader delete the objects of its predecessors.
+const restsEvery = 20
+
+var errGivenUp = errors.New("it was ended")
+
+// forget starts `aof forget`, and returns when the bucket has the secret no more. wait returns the command's result.
+func (s *soak) forget(ctx context.Context, leader *drill.Machine, name, secret string) (wait func() error) {
+	var said bytes.Buffer
+	cmd := leader.Command(ctx, "forget", name, "--yes")
+	cmd.Stdout, cmd.Stderr = &said, &said
+	must(s.t, cmd.Start())
+	s.secrets = append(s.secrets, secret)
+	for end := time.Now().Add(time.Minute); s.objects.holding(secret) != nil && time.Now().Before(end); {
+		must(s.t, drill.Pause(ctx, 300*time.Millisecond))
+	}
+	s.wantForgotten(secret)
+	return func() error {
+		if err := cmd.Wait(); cmd.ProcessState.ExitCode() < 0 {
+			return errGivenUp
+		} else if !cmd.ProcessState.Success() {
+			return fmt.Errorf("%w: %s", err, said.String())
+		}
+		return nil
+	}
 }
 
 const clock = "15:04:05.000"
