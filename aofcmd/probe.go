@@ -35,7 +35,7 @@ stale is there if the old object was shown after it had been replaced, as by a c
 marks_count is there if the server creates nothing where an object was deleted, as some
 do in a bucket that keeps versions. A store gets along with that:
   {"url":"s3://b/p","ok":false,"write":true,"read":true,"if_absent":true,
-   "if_match":true,"checksum":true,"delete":false,"marks_count":true,
+   "if_match":true,"stale":true,"checksum":true,"delete":false,"marks_count":true,
    "step":"delete","advice":"why","problem":"why"}`,
 		Example: "  aof probe s3://backups/orders\n  aof probe 's3://b/p?endpoint=http://localhost:9000' --json\n  aof probe file:///mnt/bucket",
 		Args:    arguments(1, 1, "URL"),

@@ -29,7 +29,7 @@ type bucketSite struct {
 func withBucket(t *testing.T, o aofhttp.Options, use func(s bucketSite)) {
 	synctest.Test(t, func(t *testing.T) {
 		bucket, disk := objecttest.NewMemory(), aoftest.NewDisk(t)
-		store := disk.Open(&aof.Options{Cold: bucket, HotFileSize: 1 << 20})
+		store := disk.Open(&aof.Options{Cold: bucket, HotFileSize: 1 << 20, UploadEvery: aof.Forever})
 		o.Allow = aofhttp.Everybody
 		h, err := aofhttp.New(store, o)
 		kit.Expect(t, "new", err, nil)
