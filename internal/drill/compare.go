@@ -68,7 +68,7 @@ func readAll(ctx context.Context) func(*aof.View, error) (map[string][]record, e
 		if err != nil {
 			return nil, err
 		}
-		defer view.Close()
+		defer func() { _ = view.Close() }() // it has only read
 		streams := map[string][]record{}
 		for name := range view.Streams() {
 			reader, err := view.Reader(name, aof.ReaderOptions{ToNewest: true})

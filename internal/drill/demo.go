@@ -68,7 +68,7 @@ func (d *Demo) Run(ctx context.Context) (_ *Report, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer bucket.Close()
+	defer func() { _ = bucket.Close() }() // it has only read
 	cold := (&url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(path), "/")}).String()
 	d.say("\n1. Start two servers over one bucket: here a directory, otherwise usually S3.")
 	d.say("   aof serve --cold %s --lease %s", cold, demoLease)
