@@ -178,7 +178,7 @@ func (f *flow) end(err error) error {
 	if f.c.ctx().Err() != nil {
 		return nil // nobody is there any more
 	}
-	p := *ProblemOf(err)
+	p := *ProblemOf(sendOn(f.c, err))
 	f.c.report(&p)
 	p.Type = f.c.prefix() + "/problems/" + p.Kind
 	switch f.form {

@@ -84,7 +84,16 @@ func afterTurn(c *call, err error) error {
 			return refused
 		}
 	}
-	return err
+	return sendOn(c, err)
+}
+
+// sendOn is the error of a reader in a pair. A reader that waits for the bucket of a former leader can go on at the
+// other machine.
+func sendOn(c *call, err error) error {
+	if !c.h.paired || c.route.right != Read || !errors.Is(err, aof.ErrFenced) {
+		return err
+	}
+	return cmp.Or(notLeader(c.h.store.Turn()), error(problem("not-leader", "another machine has taken over")))
 }
 
 // checkFollower refuses a follower that could not take over: a rolling update must not stop the leader for it.

@@ -138,3 +138,17 @@ func TestTheFirstLineSaysWhichMachineCanTakeOver(t *testing.T) {
 		says(two, "the bucket has everything; ", "no machine follows, so nobody can take over", "takeover no-follower")
 	})
 }
+
+func TestAReaderThatWaitsForTheBucketOfAFormerLeaderIsSentOn(t *testing.T) {
+	for query, accept := range map[string]string{"follow=true": wire.TypeItems, "wait=40s": "application/json"} {
+		inPair(t, time.Hour, func(bucket *objecttest.Memory, one, two *site) {
+			kit.Expect(one.t, "close", two.store.Close(), nil)
+			one.ask("POST", records, "second").gives(201)
+			time.AfterFunc(time.Second, func() { kit.Restored(one.t, bucket) })
+			a := one.ask("GET", records+"?from=2&in_bucket=true&"+query, "", "Accept", accept)
+			if !strings.Contains(string(a.body), `"not-leader"`) {
+				one.t.Errorf("%s: %d %q", query, a.StatusCode, a.body)
+			}
+		})
+	}
+}
