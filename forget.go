@@ -151,7 +151,7 @@ func (s *Store) removeCopiesOnce(ctx context.Context, before map[uint32]uint64) 
 	defer f.Withdraw()
 	err := s.awaitForgotten(ctx, f)
 	if ctx.Err() == nil && !errors.Is(err, ErrClosed) {
-		if e := cmp.Or(f.Sweep(), s.Reclaim(ctx)); e != nil {
+		if e := cmp.Or(f.Sweep(), s.Reclaim(ctx), f.Settle()); e != nil {
 			err = cmp.Or(err, error(&RemainsError{Err: translate(e)}))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"math"
 	"slices"
@@ -286,6 +287,16 @@ func (f *Forgetting) noteFailed(pack uint64, err error) {
 
 // Sweep removes files that belong to no pack, because they may hold such records too.
 func (f *Forgetting) Sweep() error { return f.c.cfg.Warm.RemoveLeft() }
+
+// Settle makes the removal of files durable. Otherwise a loss of power could bring them back.
+func (f *Forgetting) Settle() error {
+	for _, dir := range []string{journal.Dir, warm.Dir, snapshot.Dir} {
+		if err := f.c.cfg.FS.SyncDir(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("sync %s: %w", dir, err)
+		}
+	}
+	return nil
+}
 
 // Holders lists the files and objects that may still hold some records.
 type Holders struct {

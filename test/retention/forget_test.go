@@ -327,3 +327,20 @@ func TestWhatRemainsIsSaidInOneSentence(t *testing.T) {
 		}
 	}
 }
+
+// A file that was removed comes back after a loss of power, unless its directory was synced.
+func TestNoLossOfPowerBringsBackAForgottenStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, s, st := kit.Active(t, aoftest.Small())
+		kit.Fill(t, st, 1, 100)
+		kit.Append(t, kit.Create(t, s, "a secret name"), []byte("record"))
+		kit.Expect(t, "forget", s.Forget(kit.Ctx, "a secret name", aof.ForgetOptions{}), nil)
+		for seed := range uint64(30) {
+			for name, content := range d.Crash(seed).Contents() {
+				if strings.Contains(content, "a secret name") {
+					t.Fatalf("after loss of power %d, %s has the name", seed, name)
+				}
+			}
+		}
+	})
+}
