@@ -44,7 +44,7 @@ func BenchmarkBucketBehind(b *testing.B) {
 func BenchmarkRestoreOfALongTail(b *testing.B) {
 	bucket := objecttest.NewMemory()
 	st := kit.Create(b, aoftest.Memory(b, &aof.Options{Cold: bucket}), "s")
-	for range 891 {
+	for len(keysOf(bucket, "tail/")) < 890 { // the first hot files are full before that
 		_, err := appendAcked(kit.Ctx, st)
 		kit.Expect(b, "append", err, nil)
 	}
