@@ -131,10 +131,7 @@ func (s *Store) removeCopies(ctx context.Context, before map[uint32]uint64) erro
 			return &RemainsError{Files: strays, Err: errStray}
 		}
 		if err == nil {
-			if err = s.uploads.clearTail(ctx); err == nil {
-				err = s.uploads.clearStrays(ctx)
-			}
-			return err
+			return s.uploads.clearBucket(ctx)
 		}
 		var left *RemainsError
 		if !errors.As(err, &left) || len(left.Objects) > 0 || len(left.Files) >= most {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -72,11 +71,26 @@ func (u *uploads) allForTail(ctx context.Context) (passed []error, err error) {
 	return u.sealed(ctx)
 }
 
-// clearTail removes the bytes of all sealed hot files from the tail of the bucket.
-func (u *uploads) clearTail(ctx context.Context) error {
+// clearBucket removes the objects that are no packs of the store and may hold forgotten records. Close ends it.
+func (u *uploads) clearBucket(ctx context.Context) error {
 	if u == nil {
 		return nil
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(u.mover.Context(), cancel)()
+	err := u.clearTail(ctx)
+	if err == nil {
+		err = u.clearStrays(ctx)
+	}
+	if err != nil && u.mover.Context().Err() != nil {
+		return ErrClosed
+	}
+	return err
+}
+
+// clearTail removes the bytes of all sealed hot files from the tail of the bucket.
+func (u *uploads) clearTail(ctx context.Context) error {
 	open, w := u.store.journal.OpenID(), u.mover.Tail
 	err, claimed := w.Bar(ctx, open), false
 	u.store.ledger.Read(func(c *catalog.Catalog) { claimed = c.Claim() != 0 })
@@ -98,8 +112,6 @@ func (u *uploads) clearTail(ctx context.Context) error {
 			select {
 			case <-time.After(time.Until(left.Until)):
 				continue
-			case <-u.done.Reached(math.MaxUint64):
-				return ErrClosed
 			case <-ctx.Done():
 				err = awaitedPuts(ctx, left.Until)
 			}
@@ -114,7 +126,7 @@ func (u *uploads) clearTail(ctx context.Context) error {
 // clearStrays removes the packs and snapshots that a former owner has put into the bucket without telling of them. It
 // names other unknown packs, which it may not remove.
 func (u *uploads) clearStrays(ctx context.Context) error {
-	for claimed := false; u != nil; {
+	for claimed := false; ; {
 		if u.store.ledger.Read(func(c *catalog.Catalog) { claimed = c.Claim() != 0 }); !claimed {
 			return nil
 		}
@@ -129,15 +141,12 @@ func (u *uploads) clearStrays(ctx context.Context) error {
 			select {
 			case <-time.After(time.Until(until)):
 				continue
-			case <-u.done.Reached(math.MaxUint64):
-				return ErrClosed
 			case <-ctx.Done():
 				left, err = []string{"packs/"}, awaitedPuts(ctx, until)
 			}
 		}
 		return &RemainsError{Objects: left, Err: translate(err)}
 	}
-	return nil
 }
 
 // awaitedPuts is the error of a wait for late puts that ctx has ended.

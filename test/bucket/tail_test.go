@@ -407,3 +407,14 @@ func TestTheTailBeginsBehindAFileThatIsRecycled(t *testing.T) {
 		}
 	})
 }
+
+func TestCloseEndsAForgetThatWaitsForAListing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket, o := kit.WithBucket()
+		_, s, st := tailed(t, o, 1)
+		bucket.SetScript(kit.Fails(objecttest.List, "packs/", objecttest.Fault{Delay: time.Hour}))
+		time.AfterFunc(time.Minute, func() { kit.Expect(t, "close", s.Close(), nil) })
+		kit.Expect(t, "forget", s.Forget(within(t, 10*time.Minute), st.Name(), aof.ForgetOptions{}), aof.ErrClosed)
+		kit.PassTime(time.Minute)
+	})
+}

@@ -84,6 +84,9 @@ func (h *host) start(calls, diesIn int) (*stint, <-chan struct{}) {
 		defer f.mu.Unlock()
 		f.note("%v ends: %v", s, err)
 		excused := slices.ContainsFunc(excuses, func(e error) bool { return errors.Is(err, e) })
+		if full := (*aof.FullError)(nil); errors.As(err, &full) { // without its bucket, a store fills its budgets
+			excused = excused || errors.Is(full.UploadErr, aof.ErrFenced)
+		}
 		if err != nil && s.ctx.Err() == nil && !excused {
 			f.violate("error", "%v: %v", s, err)
 		}
@@ -291,6 +294,11 @@ func (s *stint) serve(c *contents, taker bool) bool {
 	}
 	if !ok || !s.alive() {
 		return false
+	}
+	for _, d := range h {
+		if !taker && d.synced == 0 { // Open has synced the bytes that it found, also those of an unfinished write
+			d.synced = f.tick()
+		}
 	}
 	s.history, s.base, s.taker, s.served, s.restores = h, len(h), taker, f.tick(), false
 	f.note("%v serves, as a taker: %v: %v", s, taker, c)
