@@ -170,6 +170,10 @@ func (r *rhythm) askBucket(ctx context.Context) error {
 
 // upload makes one upload, and fills in its outcome.
 func (r *rhythm) upload(ctx context.Context, o *outcome) {
+	// A decision makes an upload due before it is durable, and the tail takes only durable bytes.
+	soon, cancel := context.WithTimeout(ctx, time.Second)
+	_ = r.store.journal.WaitDecided(soon, r.store.ledger.Changed().At()) // otherwise the next upload has it
+	cancel()
 	err := tail.ErrPacksFirst
 	if !r.packs.Swap(false) && (r.refused.IsZero() || time.Since(r.refused) >= refusedRetry) {
 		err = r.mover.Flush(ctx)
