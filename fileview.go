@@ -113,12 +113,13 @@ func (v *FileView) Walk(ctx context.Context, ids []uint32, fn func(id uint32, r 
 		}
 	}
 	var own error
+	var lastType string
 	found, err := v.lone.Walk(ctx, wanted, func(id uint32, r segment.Record) error {
-		at, err := segment.DecodeTime(r.Attrs)
-		if err != nil {
+		rec := Record{Seq: Seq(r.Seq), Time: time.UnixMilli(r.TimeMs), Data: r.Payload}
+		if err := rec.setAttributes(r.Attrs, &lastType); err != nil {
 			return fmt.Errorf("record %d of stream %d: %w", r.Seq, id, err)
 		}
-		own = fn(id, Record{Seq: Seq(r.Seq), Time: time.UnixMilli(r.TimeMs), Data: r.Payload, EventTime: at})
+		own = fn(id, rec)
 		return own
 	})
 	damage := make([]FileDamage, len(found))

@@ -19,6 +19,10 @@ type Record struct {
 
 	EventTime time.Time // the time the appender gave; the zero Time if none
 
+	// Type and Headers are those of the Entry. They may be kept, whichever reader returned the record.
+	Type    string
+	Headers []Header
+
 	after *place // nil if it is not from Read
 }
 

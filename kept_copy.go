@@ -214,7 +214,7 @@ func (k *keeping) write(ctx context.Context, s *Store) ([]byte, error) {
 		if streams[r.Stream] == nil {
 			return errReadsDiffer
 		}
-		_, err := streams[r.Stream].AppendBatch(ctx, &Batch{Records: []Entry{{r.Data, r.EventTime}}, Ack: AckAccepted})
+		_, err := streams[r.Stream].AppendBatch(ctx, &Batch{Records: []Entry{r.Entry()}, Ack: AckAccepted})
 		return err
 	}, func(*CorruptError) error { return nil })
 	if err == nil && left != 0 {
@@ -230,6 +230,9 @@ var errReadsDiffer = fmt.Errorf("%w: two reads of the directory gave different r
 
 func sumRecord(sum hash.Hash, r *StreamRecord) {
 	_, _ = fmt.Fprintln(sum, r.Stream, r.EventTime.Unix(), r.EventTime.Nanosecond(), len(r.Data)) // a hash never fails
+	if r.Type != "" || len(r.Headers) > 0 {
+		_, _ = fmt.Fprintf(sum, "%q %q\n", r.Type, r.Headers)
+	}
 	_, _ = sum.Write(r.Data)
 }
 

@@ -167,7 +167,8 @@ func TestRecordsThatOnlyOneMachineHadAreKept(t *testing.T) {
 	})
 	inBubble(t, "with their times and metadata", func(t *testing.T, m *machine) {
 		own, now := time.Unix(7, 7), time.Now()
-		_, err := m.stream("a").AppendBatch(t.Context(), &Batch{Records: []Entry{{[]byte("a3"), own}, {Data: []byte("a4")}}})
+		entries := []Entry{{Data: []byte("a3"), EventTime: own}, {Data: []byte("a4")}}
+		_, err := m.stream("a").AppendBatch(t.Context(), &Batch{Records: entries})
 		m.must(err)
 		<-time.After(time.Hour)
 		m.must(m.keep(m.depose().history()))

@@ -42,8 +42,8 @@ type Options struct {
 	// would not fit otherwise. On a small disk a new file takes no more than a sixteenth of the room that the disk has for
 	// hot files, or 1 MiB, unless a batch needs more.
 	HotFileSize int64
-	// MaxRecord is the size in bytes of the largest record; 0 means DefaultMaxRecord, or less if
-	// hot files are too small for that.
+	// MaxRecord is the size in bytes of the largest record, with its type and headers (see Entry.Size); 0 means
+	// DefaultMaxRecord, or less if hot files are too small for that.
 	MaxRecord int64
 	// MaxBatch is the size in bytes of the largest batch, headers included; 0 means
 	// DefaultMaxBatch, or less if hot files are too small for that. A batch never spans two files,

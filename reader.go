@@ -116,6 +116,8 @@ type Reader struct {
 	jumped  bool   // after a seek: the reader may not be reading in order
 	place   uint64 // of the record that was returned last
 
+	lastType string // the records of one type in a row share this string
+
 	undurable bool
 	localOnly bool
 	lends     bool   // the data of a returned record is overwritten by the next call
@@ -318,13 +320,12 @@ func (r *Reader) step(rec *Record) error {
 // record converts rec to its public form in out.
 func (r *Reader) record(out *Record, rec *segment.Record) error {
 	out.Seq, out.Time, out.EventTime, out.Data = Seq(rec.Seq), time.UnixMilli(rec.TimeMs), time.Time{}, rec.Payload
+	out.Type, out.Headers = "", nil
 	if len(rec.Attrs) > 0 {
-		t, err := segment.DecodeTime(rec.Attrs)
-		if err != nil {
+		if err := out.setAttributes(rec.Attrs, &r.lastType); err != nil {
 			*out = Record{}
 			return fmt.Errorf("stream %q, record %d: %w", r.name, rec.Seq, translate(err))
 		}
-		out.EventTime = t
 	}
 	if r.lends {
 		out.Data = r.lend(out.Data)

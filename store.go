@@ -393,7 +393,10 @@ func (s *Store) BeginStream(ctx context.Context, name string, o *StreamOptions, 
 	if err := inTurn(ctx, &s); err != nil {
 		return nil, err
 	}
-	batch := b.journal()
+	batch, err := b.journal()
+	if err != nil {
+		return nil, err
+	}
 	if err := s.opts.checkBatch(&batch); err != nil {
 		return nil, err
 	}

@@ -50,6 +50,13 @@ type Entry struct {
 	// store assigns. Records are neither ordered nor searched by it. Its location is not kept; the
 	// zero Time means none.
 	EventTime time.Time
+
+	// Type says what kind of record this is, such as "order.paid". Readers can ask for some types only. It is UTF-8
+	// without control characters, of at most MaxType bytes. The empty type means none.
+	Type string
+
+	// Headers say something about the record, such as its cause. They keep their order, and no two have the same name.
+	Headers []Header
 }
 
 // Batch is a group of records that are appended together: after a crash either all of them are
@@ -152,9 +159,13 @@ func (st *Stream) Append(ctx context.Context, recs ...[]byte) (Seq, error) {
 }
 
 // TryAppendBatch is TryAppend for a Batch, whose Ack it ignores. If ExpectNext is not the stream's
-// Next, it returns a *MismatchError.
+// Next, it returns a *MismatchError. It also has the errors of [Entry.Check].
 func (st *Stream) TryAppendBatch(b *Batch) (Seq, error) {
-	t, err := st.try(b.journal(), false, nil)
+	batch, err := b.journal()
+	if err != nil {
+		return 0, err
+	}
+	t, err := st.try(batch, false, nil)
 	return Seq(t.First), err
 }
 
@@ -167,8 +178,12 @@ func (st *Stream) AppendBatch(ctx context.Context, b *Batch) (Seq, error) {
 	if b == nil {
 		b = &Batch{}
 	}
+	batch, err := b.journal()
+	if err != nil {
+		return 0, err
+	}
 	if st.store.follower != nil {
-		if err := appendInTurn(ctx, &st, b.journal(), b.Ack); err != nil {
+		if err := appendInTurn(ctx, &st, batch, b.Ack); err != nil {
 			return 0, err
 		}
 	}
@@ -176,9 +191,9 @@ func (st *Stream) AppendBatch(ctx context.Context, b *Batch) (Seq, error) {
 		return 0, err
 	}
 	if b.Ack != AckBucket {
-		return st.append(ctx, b.journal(), b.Ack)
+		return st.append(ctx, batch, b.Ack)
 	}
-	first, err := st.append(ctx, b.journal(), AckDurable)
+	first, err := st.append(ctx, batch, AckDurable)
 	if err != nil {
 		return first, err
 	}
@@ -207,23 +222,28 @@ func (st *Stream) append(ctx context.Context, b journal.Batch, ack Ack) (Seq, er
 	return Seq(t.First), nil
 }
 
-// journal converts the batch to the journal's form. A nil Batch has no records.
-func (b *Batch) journal() journal.Batch {
+// journal converts the batch to the journal's form, and refuses an entry that fails its Check. A nil Batch has no
+// records.
+func (b *Batch) journal() (journal.Batch, error) {
 	if b == nil {
-		return journal.Batch{}
+		return journal.Batch{}, nil
 	}
 	out := journal.Batch{Records: make([][]byte, len(b.Records)), Expect: uint64(b.ExpectNext)}
 	for i := range b.Records {
 		e := &b.Records[i]
 		out.Records[i] = e.Data
-		if !e.EventTime.IsZero() {
-			if out.Attrs == nil {
-				out.Attrs = make([][]byte, len(b.Records))
-			}
-			out.Attrs[i] = segment.AppendTime(make([]byte, 0, segment.TimeAttributeBytes), e.EventTime)
+		if e.EventTime.IsZero() && e.Type == "" && len(e.Headers) == 0 {
+			continue
 		}
+		if err := e.Check(); err != nil {
+			return journal.Batch{}, fmt.Errorf("record %d of the batch: %w", i+1, err)
+		}
+		if out.Attrs == nil {
+			out.Attrs = make([][]byte, len(b.Records))
+		}
+		out.Attrs[i] = e.attributes()
 	}
-	return out
+	return out, nil
 }
 
 // try makes one attempt.
@@ -254,8 +274,15 @@ func (o *Options) checkBatch(b *journal.Batch) error {
 		return invalidf("an append needs at least one record")
 	}
 	for i, r := range b.Records {
-		if int64(len(r)) > o.MaxRecord {
-			return fmt.Errorf("%w: record %d of the batch has %d bytes, MaxRecord is %d", ErrTooLarge, i+1, len(r), o.MaxRecord)
+		size := len(r)
+		if b.Attrs != nil && int64(size+len(b.Attrs[i])) > o.MaxRecord {
+			var a segment.Attributes
+			_ = a.Decode(b.Attrs[i]) // this program has encoded them
+			size += a.Labels
+		}
+		if int64(size) > o.MaxRecord {
+			return fmt.Errorf("%w: record %d of the batch has %d bytes, MaxRecord is %d",
+				ErrTooLarge, i+1, size, o.MaxRecord)
 		}
 	}
 	if n := b.Length(); n > o.MaxBatch {

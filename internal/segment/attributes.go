@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 )
 
@@ -15,6 +16,9 @@ const (
 	attrOptional    = 0x80
 	attrTime        = 1
 	attrTimeBytes   = 12
+	attrHeader      = 0x83
+	attrType        = 0x85
+	attrFull        = math.MaxUint8 // a header goes on behind an attribute of this length
 )
 
 // TimeAttributeBytes is the size of the caller's time in a record.
@@ -28,24 +32,116 @@ func AppendTime(dst []byte, t time.Time) []byte {
 	return binary.LittleEndian.AppendUint32(dst, uint32(t.Nanosecond()))
 }
 
-// DecodeTime returns the caller's time from the attributes of a record, or the zero Time if the caller gave none. The
-// error is ErrVersion if a required attribute is unknown, or ErrDamaged.
-func DecodeTime(attrs []byte) (t time.Time, err error) {
+// TypeBytes is the size of a record's type among its attributes. The empty type takes none.
+func TypeBytes(typ string) int {
+	if typ == "" {
+		return 0
+	}
+	return attrHeaderBytes + len(typ)
+}
+
+// AppendType appends the attribute of a record's type, which has 1 to 255 bytes.
+func AppendType(dst []byte, typ string) []byte {
+	return append(append(dst, attrType, byte(len(typ))), typ...)
+}
+
+// RecordHeader is a header of a record, in the type of any package.
+type RecordHeader interface{ ~struct{ Name, Value string } }
+
+// HeaderAttributeBytes is the size of one header among the attributes of its record.
+func HeaderAttributeBytes(name, value string) int {
+	n := 1 + len(name) + len(value)
+	return n + attrHeaderBytes*(n/attrFull+1)
+}
+
+// AppendRecordHeader appends the attributes of one header. The name has 1 to 255 bytes.
+func AppendRecordHeader(dst []byte, name, value string) []byte {
+	left := 1 + len(name) + len(value)
+	room := min(left, attrFull) // in the attribute that is being written
+	dst = append(dst, attrHeader, byte(room), byte(len(name)))
+	left, room = left-1, room-1
+	full := left+1 >= attrFull
+	for _, text := range [...]string{name, value} {
+		for {
+			n := min(len(text), room)
+			dst, text, left, room = append(dst, text[:n]...), text[n:], left-n, room-n
+			if room > 0 || !full {
+				break
+			}
+			room = min(left, attrFull)
+			dst, full = append(dst, attrHeader, byte(room)), room == attrFull
+		}
+	}
+	return dst
+}
+
+// Attributes is what the attributes of a record say.
+type Attributes struct {
+	Time    time.Time // the caller's; zero if the caller gave none
+	Type    []byte    // a part of the decoded bytes
+	Headers int       // how many DecodeHeaders returns
+	// Labels is the size of the type and the headers as they are stored.
+	Labels int
+}
+
+// Decode reads the attributes of a record into a, which must be zero. It allocates nothing. The error is ErrVersion if
+// a required attribute is unknown, or ErrDamaged.
+func (a *Attributes) Decode(attrs []byte) error {
+	var lacks int   // bytes of the present header's name that have not come yet
+	goesOn := false // the last attribute was a full one of a header
 	for len(attrs) > 0 {
-		if len(attrs) < attrHeaderBytes || int(attrs[1]) > len(attrs)-attrHeaderBytes {
-			return time.Time{}, fmt.Errorf("attributes of a record: %w", ErrDamaged)
+		if len(attrs) < attrHeaderBytes || int(attrs[1]) > len(attrs)-attrHeaderBytes || goesOn && attrs[0] != attrHeader {
+			return fmt.Errorf("attributes of a record: %w", ErrDamaged)
 		}
 		typ, value := attrs[0], attrs[attrHeaderBytes:][:attrs[1]]
+		attrs = attrs[attrHeaderBytes+len(value):]
 		switch {
 		case typ == attrTime:
-			if len(value) != attrTimeBytes || binary.LittleEndian.Uint32(value[8:]) >= uint32(time.Second) || !t.IsZero() {
-				return time.Time{}, fmt.Errorf("the time of a record: %w", ErrDamaged)
+			le := binary.LittleEndian
+			if len(value) != attrTimeBytes || le.Uint32(value[8:]) >= uint32(time.Second) || !a.Time.IsZero() {
+				return fmt.Errorf("the time of a record: %w", ErrDamaged)
 			}
-			t = time.Unix(int64(binary.LittleEndian.Uint64(value)), int64(binary.LittleEndian.Uint32(value[8:])))
+			a.Time = time.Unix(int64(le.Uint64(value)), int64(le.Uint32(value[8:])))
+		case typ == attrType:
+			if len(value) == 0 || a.Type != nil {
+				return fmt.Errorf("the type of a record: %w", ErrDamaged)
+			}
+			a.Type, a.Labels = value, a.Labels+attrHeaderBytes+len(value)
+		case typ == attrHeader:
+			if !goesOn {
+				if len(value) == 0 || value[0] == 0 {
+					return errHeader
+				}
+				a.Headers, lacks = a.Headers+1, 1+int(value[0])
+			}
+			lacks, goesOn, a.Labels = lacks-len(value), len(value) == attrFull, a.Labels+attrHeaderBytes+len(value)
+			if lacks > 0 && !goesOn || goesOn && len(attrs) == 0 {
+				return errHeader
+			}
 		case typ&attrOptional == 0:
-			return time.Time{}, fmt.Errorf("attribute %d of a record: %w", typ, ErrVersion)
+			return fmt.Errorf("attribute %d of a record: %w", typ, ErrVersion)
 		}
-		attrs = attrs[attrHeaderBytes+len(value):]
 	}
-	return t, nil
+	return nil
+}
+
+var errHeader = fmt.Errorf("a header of a record: %w", ErrDamaged)
+
+// DecodeHeaders returns copies of the headers in attributes that a has decoded without an error.
+func DecodeHeaders[H RecordHeader](a *Attributes, attrs []byte) []H {
+	headers := make([]H, 0, a.Headers)
+	var text strings.Builder // all names and values share its memory
+	text.Grow(a.Labels)
+	for begin := 0; len(attrs) > 0; {
+		typ, value := attrs[0], attrs[attrHeaderBytes:][:attrs[1]]
+		if attrs = attrs[attrHeaderBytes+len(value):]; typ != attrHeader {
+			continue
+		}
+		if text.Write(value); len(value) < attrFull {
+			h := text.String()[begin:]
+			name := 1 + int(h[0])
+			headers, begin = append(headers, H{h[1:name], h[name:]}), text.Len()
+		}
+	}
+	return headers
 }

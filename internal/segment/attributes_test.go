@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"math"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -19,7 +21,7 @@ func TestACallersTimeComesBackExactly(t *testing.T) {
 		if len(b) != TimeAttributeBytes {
 			t.Fatalf("%d bytes", len(b))
 		}
-		if got, err := DecodeTime(b); err != nil || !got.Equal(want) || got.Unix() != want.Unix() || got.Nanosecond() != want.Nanosecond() {
+		if got, err := decodeTime(b); err != nil || !got.Equal(want) || got.Unix() != want.Unix() || got.Nanosecond() != want.Nanosecond() {
 			t.Errorf("%v came back as %v, %v", want, got, err)
 		}
 	}
@@ -38,9 +40,16 @@ func TestAttributesThatAreNot(t *testing.T) {
 		"a value cut off":          {whole[:len(whole)-1], ErrDamaged},
 		"a time of 11 bytes":       {append([]byte{1, 11}, make([]byte, 11)...), ErrDamaged},
 		"more than a second of ns": {append([]byte{1, 12, 0, 0, 0, 0, 0, 0, 0, 0}, 0, 0xca, 0x9a, 0x3b), ErrDamaged},
+		"an empty type":            {[]byte{0x85, 0}, ErrDamaged},
+		"two types":                {AppendType(AppendType(nil, "a"), "b"), ErrDamaged},
+		"an empty header":          {[]byte{0x83, 0}, ErrDamaged},
+		"a header without a name":  {[]byte{0x83, 2, 0, 'v'}, ErrDamaged},
+		"a name cut off":           {[]byte{0x83, 2, 2, 'n'}, ErrDamaged},
+		"a header without its end": {attribute(0x83, bytes.Repeat([]byte{1}, 255)), ErrDamaged},
+		"a type within a header":   {AppendType(attribute(0x83, bytes.Repeat([]byte{1}, 255)), "a"), ErrDamaged},
 		"two times":                {append(bytes.Clone(whole), whole...), ErrDamaged},
 	} {
-		if _, err := DecodeTime(row.attrs); !errors.Is(err, row.err) || (err == nil) != (row.err == nil) {
+		if _, err := decodeTime(row.attrs); !errors.Is(err, row.err) || (err == nil) != (row.err == nil) {
 			t.Errorf("%s: %v, want %v", name, err, row.err)
 		}
 	}
@@ -51,12 +60,70 @@ func FuzzDecodeTime(f *testing.F) {
 	f.Add(AppendTime(nil, time.Unix(1, 2)))
 	f.Add([]byte{0x81, 1, 9})
 	f.Fuzz(func(t *testing.T, attrs []byte) {
-		got, err := DecodeTime(attrs)
+		got, err := decodeTime(attrs)
 		if err != nil || got.IsZero() {
 			return
 		}
-		if again, err := DecodeTime(AppendTime(nil, got)); err != nil || !again.Equal(got) {
+		if again, err := decodeTime(AppendTime(nil, got)); err != nil || !again.Equal(got) {
 			t.Errorf("%v came back as %v, %v", got, again, err)
+		}
+	})
+}
+
+func decodeTime(attrs []byte) (time.Time, error) {
+	var a Attributes
+	err := a.Decode(attrs)
+	return a.Time, err
+}
+
+type header struct{ Name, Value string }
+
+func TestHeadersOfEveryLengthComeBack(t *testing.T) {
+	for _, name := range []int{1, 2, 253, 254, 255} {
+		for value := range 800 {
+			h := header{strings.Repeat("n", name), string(fill(value, 3))}
+			attrs := AppendRecordHeader(nil, h.Name, h.Value)
+			if want := HeaderAttributeBytes(h.Name, h.Value); len(attrs) != want {
+				t.Fatalf("a name of %d and a value of %d bytes take %d, not %d", name, value, len(attrs), want)
+			}
+			attrs = AppendRecordHeader(AppendType(attrs, "paid"), "k", "")
+			var a Attributes
+			if err := a.Decode(attrs); err != nil || string(a.Type) != "paid" || a.Labels != len(attrs) {
+				t.Fatalf("a name of %d and a value of %d bytes: %+v, %v", name, value, a, err)
+			}
+			if got := DecodeHeaders[header](&a, attrs); !slices.Equal(got, []header{h, {"k", ""}}) {
+				t.Fatalf("a name of %d and a value of %d bytes came back as %q", name, value, got)
+			}
+		}
+	}
+}
+
+func TestTheBytesOfATypeAndOfHeaders(t *testing.T) {
+	long := append([]byte("\x05trace"), fill(300, 4)...)
+	want := slices.Concat([]byte("\x85\x04paid\x83\x06\x02byAda"), attribute(0x83, long[:255]),
+		attribute(0x83, long[255:]), attribute(0x83, append([]byte("\x01k"), fill(253, 5)...)), attribute(0x83, nil))
+	got := AppendType(nil, "paid")
+	for _, h := range []header{{"by", "Ada"}, {"trace", string(fill(300, 4))}, {"k", string(fill(253, 5))}} {
+		got = AppendRecordHeader(got, h.Name, h.Value)
+	}
+	if !bytes.Equal(got, want) {
+		t.Errorf("the attributes are\n%x, not\n%x", got, want)
+	}
+}
+
+func FuzzDecodeHeaders(f *testing.F) {
+	f.Add(AppendRecordHeader(AppendType(nil, "paid"), "by", strings.Repeat("a", 252)))
+	f.Fuzz(func(t *testing.T, attrs []byte) {
+		var a Attributes
+		if a.Decode(attrs) != nil {
+			return
+		}
+		size, headers := TypeBytes(string(a.Type)), DecodeHeaders[header](&a, attrs)
+		for _, h := range headers {
+			size += HeaderAttributeBytes(h.Name, h.Value)
+		}
+		if size != a.Labels || len(headers) != a.Headers {
+			t.Errorf("%d headers and %d bytes in %+v", len(headers), size, a)
 		}
 	})
 }

@@ -132,7 +132,10 @@ const (
 // Attributes are type (1), length (1), value, one after another. If the highest bit of the type is set, a program that
 // does not know the attribute may ignore it:
 //
-//	1 12  the caller's time: seconds since 1970 (8, signed), nanoseconds (4)
+//	   1 12  the caller's time: seconds since 1970 (8, signed), nanoseconds (4)
+//	0x83  -  a header: length of the name (1), name, value. Behind an attribute of 255 bytes it goes on in the next one,
+//	         which may be empty
+//	0x85  -  the record's type
 const (
 	// FrameHeaderBytes is the size of a frame's fixed header.
 	FrameHeaderBytes = 56

@@ -193,7 +193,7 @@ func TestGoldenFrameWithAttributes(t *testing.T) {
 			if !w.NextRecord() || !bytes.Equal(w.Record().Payload, recs[i]) || !bytes.Equal(w.Record().Attrs, attrs[i]) {
 				t.Fatalf("record %d: %+v, %v", i, w.Record(), w.RecordErr())
 			}
-			if got, err := DecodeTime(w.Record().Attrs); err != nil || !got.Equal(want) {
+			if got, err := decodeTime(w.Record().Attrs); err != nil || !got.Equal(want) {
 				t.Errorf("record %d has the time %v, %v; want %v", i, got, err, want)
 			}
 		}

@@ -45,7 +45,7 @@ func readOver(t *testing.T, name string, frame, attrs []byte, payload string) {
 		t.Fatalf("%s: %v, %v", name, w.Err(), w.Check())
 	}
 	r := w.Record()
-	if _, err := DecodeTime(r.Attrs); err != nil || string(r.Payload) != payload || !bytes.Equal(r.Attrs, attrs) {
+	if _, err := decodeTime(r.Attrs); err != nil || string(r.Payload) != payload || !bytes.Equal(r.Attrs, attrs) {
 		t.Errorf("%s: %q with %d bytes of attributes, %v", name, r.Payload, len(r.Attrs), err)
 	}
 	r.Attrs, r.Payload = bytes.Clone(r.Attrs), bytes.Clone(r.Payload)

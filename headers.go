@@ -1,0 +1,130 @@
+package aof
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/aof2/aof/internal/segment"
+)
+
+// Limits of the type and the headers of one record.
+const (
+	MaxType        = 255      // bytes of a type
+	MaxHeaderName  = 255      // bytes of the name of a header
+	MaxHeaders     = 256      // headers of a record
+	MaxHeaderBytes = 32 << 10 // bytes of all names and values of a record
+)
+
+// Header is a name and a value that are stored with a record. Both are UTF-8, and both keep their letter case. The name
+// is not empty and has no control characters. The value is any text.
+type Header struct{ Name, Value string }
+
+// Header returns the value of the header with exactly this name, or "" if the record has none.
+func (r Record) Header(name string) string {
+	for _, h := range r.Headers {
+		if h.Name == name {
+			return h.Value
+		}
+	}
+	return ""
+}
+
+// Entry returns the entry that was appended for the record, to append it again. The entry shares the record's memory.
+func (r Record) Entry() Entry {
+	return Entry{Data: r.Data, EventTime: r.EventTime, Type: r.Type, Headers: r.Headers}
+}
+
+// Size is the number of bytes that count against Options.MaxRecord: the data, and the type and the headers as they are
+// stored. A type takes 2 bytes more than its text. A header takes 3 more than its name and value, and 2 for each 255.
+func (e *Entry) Size() int {
+	n := len(e.Data) + segment.TypeBytes(e.Type)
+	for _, h := range e.Headers {
+		n += segment.HeaderAttributeBytes(h.Name, h.Value)
+	}
+	return n
+}
+
+// Check returns the error with which every store refuses the entry's type or headers, or nil. ErrTooLarge: there are
+// more than MaxHeaders, or they have more than MaxHeaderBytes. ErrInvalid: they break another rule of Entry or Header.
+func (e *Entry) Check() error {
+	if err := checkLabel("the type", e.Type, MaxType); err != nil {
+		return err
+	}
+	if n := len(e.Headers); n > MaxHeaders {
+		return fmt.Errorf("%w: a record has at most %d headers, not %d", ErrTooLarge, MaxHeaders, n)
+	}
+	names, size := make([]string, 0, 16), 0
+	for _, h := range e.Headers {
+		if h.Name == "" {
+			return invalidf("a header has no name")
+		}
+		if err := checkLabel("the name of a header", h.Name, MaxHeaderName); err != nil {
+			return err
+		}
+		if !utf8.ValidString(h.Value) {
+			return invalidf("the value of the header %.40q is not UTF-8; encode such bytes, as base64 for instance", h.Name)
+		}
+		names, size = append(names, h.Name), size+len(h.Name)+len(h.Value)
+	}
+	if size > MaxHeaderBytes {
+		return fmt.Errorf("%w: the headers of a record have at most %d bytes, not %d", ErrTooLarge, MaxHeaderBytes, size)
+	}
+	slices.Sort(names)
+	for i := 1; i < len(names); i++ {
+		if names[i] == names[i-1] {
+			return invalidf("two headers have the name %.40q", names[i])
+		}
+	}
+	return nil
+}
+
+// checkLabel checks a type, or the name of a header.
+func checkLabel(what, text string, most int) error {
+	switch {
+	case len(text) > most:
+		return invalidf("%s has at most %d bytes, and %.40q has %d", what, most, text, len(text))
+	case !utf8.ValidString(text):
+		return invalidf("%s is not UTF-8: %.40q", what, text)
+	case strings.ContainsFunc(text, unicode.IsControl):
+		return invalidf("%s has a control character: %.40q", what, text)
+	}
+	return nil
+}
+
+// attributes returns the stored form of all but the data. The entry must have passed its Check.
+func (e *Entry) attributes() []byte {
+	attrs := make([]byte, 0, segment.TimeAttributeBytes+e.Size()-len(e.Data))
+	if !e.EventTime.IsZero() {
+		attrs = segment.AppendTime(attrs, e.EventTime)
+	}
+	if e.Type != "" {
+		attrs = segment.AppendType(attrs, e.Type)
+	}
+	for _, h := range e.Headers {
+		attrs = segment.AppendRecordHeader(attrs, h.Name, h.Value)
+	}
+	return attrs
+}
+
+// setAttributes gives the record copies of its stored attributes. lastType is the type that the caller's previous
+// record had: its string is used again.
+func (r *Record) setAttributes(attrs []byte, lastType *string) error {
+	var a segment.Attributes
+	if err := a.Decode(attrs); err != nil {
+		return err
+	}
+	r.EventTime = a.Time
+	if a.Type != nil {
+		if string(a.Type) != *lastType {
+			*lastType = string(a.Type)
+		}
+		r.Type = *lastType
+	}
+	if a.Headers > 0 {
+		r.Headers = segment.DecodeHeaders[Header](&a, attrs)
+	}
+	return nil
+}
