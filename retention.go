@@ -27,6 +27,8 @@ const DefaultRetentionShare = 0.5
 // In a store with a bucket, MaxBytes and MaxRecords count only records that have been uploaded, so that a restore
 // brings back as much as they say. If uploading takes longer than an hour, or if appends find no room while the bucket
 // cannot be reached, these limits count the records on the disk.
+//
+// A store that sends its records to a server keeps those that are not safe there, whatever its limits: see [Sending].
 type Retention struct {
 	// MaxAge is the age at which a record may be trimmed, in whole milliseconds, counted from the
 	// time that the store gave it. The open hot file is sealed when it holds a record of that age.
@@ -160,6 +162,10 @@ func (v *View) PlanRetention() RetentionPlan { return v.planRetention(v.loaded.l
 
 // planRetention plans by the catalog of l. newer is the ordinal of a stream whose MaxAge was just shortened, or 0.
 func (v *View) planRetention(l *ledger.Ledger, newer uint32) RetentionPlan {
+	return retentionPlan(v.opts.Now(), v.retentionDue(l, newer), v.opts.RetentionShare)
+}
+
+func (v *View) retentionDue(l *ledger.Ledger, newer uint32) retention.Plan {
 	now := v.opts.Now()
 	limits := v.opts.Retention.limits()
 	isBackup, stored := false, v.opts.Cold != nil && !v.opts.HotOnly
@@ -167,11 +173,14 @@ func (v *View) planRetention(l *ledger.Ledger, newer uint32) RetentionPlan {
 	guard := retention.Guard{
 		Share: v.opts.RetentionShare, Trusted: math.MinInt64, Opened: now.UnixMilli(), Earlier: retention.EarlierLives(v.fs, limits, isBackup, now.UnixMilli()),
 	}
+	if v.bucket == nil {
+		guard.KeepUnsent(v.fs, v.Sending().log)
+	}
 	if newer != 0 {
 		guard.NewLimit(newer)
 	}
 	l.Read(func(c *catalog.Catalog) { stored = stored && guard.Earlier.Debt.CountsStored(c, now.UnixMilli()) })
-	return retentionPlan(now, retention.Of(l, v.loaded.journal, v.loaded.tier, limits, now.UnixMilli(), guard, stored), v.opts.RetentionShare)
+	return retention.Of(l, v.loaded.journal, v.loaded.tier, limits, now.UnixMilli(), guard, stored)
 }
 
 // PlanLimits reports which records a stream would lose if Stream.SetRetention gave it these limits now. It changes
@@ -320,7 +329,7 @@ func (o *Options) retain() retention.Config {
 }
 
 // retained fills in the retention fields of st: the records that limits have trimmed, and those that are held.
-func (s *Store) retained(st *Stats) {
+func retained(s *Store, st *Stats) {
 	expired, held := s.coordinator.Retention().Retained()
 	st.Expired, st.ExpiredBytes = expired.Records, expired.Bytes
 	if held != nil {

@@ -54,7 +54,7 @@ func (s *Store) Stats() Stats {
 		st.Backup = s.coordinator.Retention().Unconfirmed(c)
 		s.onlyHere(c, &st)
 	})
-	s.retained(&st)
+	retained(s, &st)
 	for _, d := range s.damaged() {
 		if !d.Write {
 			st.Damage++

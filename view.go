@@ -24,8 +24,9 @@ import (
 const viewTries = 5
 
 // View is a directory as it was at one moment. It is read without the lock, so it works while a program has the store
-// open, and on a read-only disk. It writes nothing. While a program is running, the View shows the records that are
-// durable according to the files, which can be slightly fewer than the program has acknowledged.
+// open, and on a read-only disk. It writes nothing, except through [View.Sending]. While a program is running, the View
+// shows the records that are durable according to the files, which can be slightly fewer than the program has
+// acknowledged.
 //
 // A View can also show a bucket without its directory: see [InspectBucket].
 type View struct {
@@ -190,6 +191,7 @@ func (v *View) Full() error {
 	if err = v.loaded.journal.Room.WouldBeFull(room); !errors.Is(err, journal.ErrFull) {
 		return translate(err)
 	}
+	err = keptFor(err, v.retentionDue(v.loaded.ledger, 0).Servers)
 	return &FullError{Used: room.Used(), Budget: room.Limit(), Pinned: v.Pinned(), Err: err}
 }
 

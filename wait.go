@@ -111,6 +111,7 @@ func (s *Store) full(err error) error {
 				err, kept>>10, c.PackCount(), c.Len())
 		}
 	})
+	e.Err = keptFor(e.Err, s.coordinator.Retention().WaitsFor())
 	return e
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/fsys"
+	"github.com/aof2/aof/internal/notes"
 )
 
 // spareFiles bounds the hot files on a disk that a store does not list: recycled
@@ -192,6 +193,9 @@ func (d *Disk) checkRoom() {
 func (d *Disk) taken() (bytes int64, files int) {
 	d.tb.Helper()
 	d.walk(".", func(name string, e fsys.Entry) {
+		if notes.OfSending(name) {
+			return
+		}
 		f, err := d.fs.Open(name)
 		if err != nil {
 			d.tb.Fatalf("open %s: %v", name, err)

@@ -24,6 +24,7 @@ import (
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
+	"github.com/aof2/aof/internal/unsent"
 )
 
 // Source is a store as it is read: an open one, or a view.
@@ -150,10 +151,25 @@ func (r *round) run() error {
 	if err == nil {
 		err = r.gone
 	}
+	if err == nil {
+		err = r.orders()
+	}
 	if err != nil {
 		return err
 	}
 	return r.finish()
+}
+
+// orders copies the files that say where the store sends to. So a backup that takes the store's place keeps the records
+// that have not been sent.
+func (r *round) orders() error {
+	files, err := unsent.Orders(r.FS)
+	for _, f := range files {
+		if err == nil {
+			err = r.whole(f.Name, f.Name, "")
+		}
+	}
+	return err
 }
 
 // unlessGone lets the copy of a state go on when a file of it has gone: what else there is counts in the next one.

@@ -122,7 +122,13 @@ func orAll(damage []read.Damage, name string, size int64) []read.Damage {
 }
 
 // aside copies a hot file of which the store knows nothing. It lies beside the store in the copy, where whoever reads it alone finds its records.
-func (r *round) aside(name string) (err error) {
+func (r *round) aside(name string) error {
+	copied := "unread-" + path.Base(name)
+	return r.whole(name, copied, "its beginning is damaged: it is copied as "+copied+", and read with `aof cat --file`")
+}
+
+// whole copies a file as it is, if it exists. A problem is reported as damage of the whole file.
+func (r *round) whole(name, copied, problem string) (err error) {
 	f, err := r.FS.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // it is what is missing
@@ -135,9 +141,11 @@ func (r *round) aside(name string) (err error) {
 	if err != nil {
 		return err
 	}
-	copied := "unread-" + path.Base(name)
 	return r.put(copied, part{size: size}, func(w io.Writer) ([]read.Damage, error) {
 		_, err := r.copy(w, f, size, func(int64, []byte) {})
-		return []read.Damage{{File: name, Length: size, Problem: "its beginning is damaged: it is copied as " + copied + ", and read with `aof cat --file`"}}, err
+		if problem == "" {
+			return nil, err
+		}
+		return []read.Damage{{File: name, Length: size, Problem: problem}}, err
 	})
 }

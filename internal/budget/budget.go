@@ -31,6 +31,7 @@ import (
 
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/human"
+	"github.com/aof2/aof/internal/notes"
 )
 
 const (
@@ -126,7 +127,7 @@ func New(fsy fsys.FS, limit int64, refuses Refuses, dirs ...string) (*Disk, erro
 			return nil, fmt.Errorf("list %s: %w", dir, err)
 		}
 		for _, e := range entries {
-			if e.Dir {
+			if e.Dir || notes.OfSending(e.Name) {
 				continue
 			}
 			name := e.Name

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/aof2/aof/internal/fsys"
+	"github.com/aof2/aof/internal/notes"
 )
 
 // Create implements fsys.FS.
@@ -21,6 +22,9 @@ func (d *Disk) Create(name string) (fsys.File, error) {
 
 // Open implements fsys.FS.
 func (d *Disk) Open(name string) (fsys.File, error) {
+	if notes.OfSending(name) {
+		return d.FS.Open(name)
+	}
 	f, err := d.FS.Open(name)
 	return d.opened(name, f, err)
 }

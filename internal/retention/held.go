@@ -24,3 +24,14 @@ func (r *Plan) heldError(share float64) error {
 	}
 	return &HeldError{r.Sudden, r.Aging, share}
 }
+
+// tell is what an event says of a plan that was carried out.
+func (r *Plan) tell(goes Amount) string {
+	streams := map[uint32]bool{}
+	for _, x := range r.Expiries {
+		if !x.Held {
+			streams[x.Ordinal] = true
+		}
+	}
+	return fmt.Sprintf("%d records, %d bytes, of %d streams are beyond their limits", goes.Records, goes.Bytes, len(streams))
+}

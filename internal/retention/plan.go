@@ -19,6 +19,8 @@ type Holding struct {
 	Oldest  int64   // the time of its first record in the open file, 0 when there is none
 	Since   int64   // when its limit in time was set, if that is new; see newer
 	Stored  bool    // limits in bytes and records count only what the bucket has
+	Unsent  int     // so many of the last pieces have records that are not safe at a server
+	Server  string  // that server
 }
 
 // Piece is records that lie side by side, in a sealed file or in a segment. It goes as
@@ -95,6 +97,10 @@ type Guard struct {
 	Earlier Earlier                    // what lives before this one have noted
 	Since   func(ordinal uint32) int64 // gives Holding.Since; nil where no limit is new
 	File    func(pack uint64) uint64   // the newest hot file in a pack
+
+	// Safe gives the last record of a stream that no server is waiting for, and the server that waits for the next one.
+	// It is nil where nothing is sent.
+	Safe func(*catalog.StreamState) (seq uint64, server string)
 }
 
 // fileOf is the newest hot file that has any of a piece.
@@ -139,6 +145,7 @@ type Plan struct {
 	Until    int64    // when the first of what is held goes without being confirmed
 	HeldAge  int64    // the limit in time of that, in milliseconds
 	Waits    bool     // more is beyond limits, and goes when the bucket has what takes its place
+	Servers  []string // more is beyond limits, and goes when these servers have it
 	Roll     bool     // the open file holds a record that is due: it goes when its file is sealed
 	Next     int64    // when more becomes due by its age if nothing else happens, math.MaxInt64 for never
 	Shortest int64    // the shortest limit in time of a stream that holds anything, math.MaxInt64 for none
@@ -159,6 +166,9 @@ type Planner struct {
 	newest int64    // by when what became due at once was accepted
 	ages   map[int64]*aging
 	doubt  bool // some of what became due at once was in doubt before
+
+	streams int  // how many were added
+	waits   bool // some pieces that are due have not been sent
 }
 
 // aging is what the streams with one limit in time hold.
@@ -201,8 +211,10 @@ func (p *Planner) Add(h *Holding) {
 		}
 		p.open(h)
 	}
+	sent := p.sent(h, max(size, age))
+	size, age = min(size, sent), min(age, sent)
 	sure, sureWhy := size, why
-	for i := size; i < len(h.Pieces) && h.Limits.MaxAgeMs > 0; i++ {
+	for i := size; i < sent && h.Limits.MaxAgeMs > 0; i++ {
 		by := h.Pieces[i].by
 		if DueAt(by, h.Limits.MaxAgeMs) > p.now {
 			continue // what is behind it counts too: the guard measures what looks old, which may be more than what can go
@@ -273,6 +285,7 @@ func (p *Planner) open(h *Holding) {
 // Plan is what follows for all streams together.
 func (p *Planner) Plan() Plan {
 	r := p.plan
+	r.Next = min(r.Next, p.nextSent())
 	var most *aging
 	for _, a := range p.ages {
 		if a.fresh.exceeds(p.guard.Share, a.all) && (most == nil || a.fresh.Records > most.fresh.Records) {

@@ -13,6 +13,7 @@ import (
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/tier/warm"
+	"github.com/aof2/aof/internal/unsent"
 )
 
 // Config says how much streams keep that have no limits of their own.
@@ -73,10 +74,11 @@ type known struct {
 	earlier Earlier // what lives before have noted, and what is in doubt
 	newer   newer
 	counting
-	noted   bool // that this life began
-	backup  bool // see Retainer.Unconfirmed
-	debt    debt // to the bucket
-	held    Plan // the last look at which something was put off; only while it is
+	noted   bool     // that this life began
+	backup  bool     // see Retainer.Unconfirmed
+	debt    debt     // to the bucket
+	held    Plan     // the last look at which something was put off; only while it is
+	servers []string // Plan.Servers of the last look
 	expired Amount
 	woken   bool // the journal was made ready for decisions, because of something that is due
 }
@@ -218,6 +220,7 @@ func (r *Retainer) look(confirmed bool) (Plan, moment) {
 		now.untold = !now.stored && (r.Bucket != nil || len(cat.Terms()) > 0)
 	})
 	g := Guard{Share: r.Share, Trusted: Never}
+	g.KeepUnsent(r.FS, unsent.Log{Journal: r.Journal, Ledger: r.Ledger})
 	r.known.Lock()
 	opened := r.known.begin(now)
 	g.Earlier.Jumps = r.known.earlier.Jumps // that the clock is right says nothing of what it was
@@ -287,6 +290,7 @@ func planWith(l *ledger.Ledger, j *journal.Journal, lost, stored func(pack uint6
 		for i := range n {
 			h.fill(&states[i], limits[i], j, lost, stored, weigh)
 			h.Since = since[i]
+			h.keep(g.safe(&states[i]))
 			p.Add(h)
 		}
 	}
@@ -455,6 +459,7 @@ func (r *Retainer) looked(plan *Plan, now moment, done bool) {
 	known := &r.known
 	known.Lock()
 	begins := plan.Held && !known.held.Held
+	known.servers = plan.Servers
 	if known.held = (Plan{}); plan.Held {
 		known.held = *plan
 		known.held.Expiries = nil
@@ -482,15 +487,4 @@ func (r *Retainer) Retained() (expired Amount, held *Plan) {
 	}
 	plan := known.held
 	return known.expired, &plan
-}
-
-// tell is what an event says of a plan that was carried out.
-func (r *Plan) tell(goes Amount) string {
-	streams := map[uint32]bool{}
-	for _, x := range r.Expiries {
-		if !x.Held {
-			streams[x.Ordinal] = true
-		}
-	}
-	return fmt.Sprintf("%d records, %d bytes, of %d streams are beyond their limits", goes.Records, goes.Bytes, len(streams))
 }

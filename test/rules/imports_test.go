@@ -52,12 +52,12 @@ var importTable = map[string]row{
 	"aofprom":           {code: []string{".", "aofhttp", "internal/wire", "github.com/prometheus/client_golang/"}, tests: []string{"aoftest", "internal/metric", "object/objecttest", "github.com/prometheus/client_model/go"}},
 	"internal/logfile":  {code: []string{"github.com/klauspost/compress/zstd"}},
 	"internal/wire":     {code: []string{"."}},
-	"aoftest":           {code: []string{".", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
+	"aoftest":           {code: []string{".", "internal/notes", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
 	"": {
 		code: []string{
 			"internal/tail",
 			"internal/lease", "internal/memory", "internal/backup", "internal/shipped", "internal/coordinator", "internal/mover", "internal/pace", "internal/notes", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/packs", "internal/inspect", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
-			"internal/kept",
+			"internal/kept", "internal/unsent",
 		},
 		tests: []string{".", "aoftest", "object/objecttest", "test/kit"},
 	},
@@ -67,6 +67,7 @@ var importTable = map[string]row{
 	}},
 	"internal/backup": {
 		code: []string{
+			"internal/notes", "internal/unsent",
 			"internal/coordinator", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/fsys", "internal/packs", "internal/tier/warm", "internal/tier/cold", "internal/ctxerr",
 		},
 		tests: []string{"test/kit/livestore", "object/objecttest"},
@@ -125,9 +126,12 @@ var importTable = map[string]row{
 	"internal/retention": {
 		code: []string{
 			"internal/ledger", "internal/journal", "internal/catalog", "internal/segment", "internal/fsys",
-			"internal/notes", "internal/tier/warm",
+			"internal/notes", "internal/tier/warm", "internal/unsent",
 		},
 		tests: []string{"test/kit/livestore", "object/objecttest"},
+	},
+	"internal/unsent": {
+		code: []string{"internal/ledger", "internal/journal", "internal/catalog", "internal/fsys", "internal/notes"},
 	},
 	"internal/snapshot": {
 		code: []string{
@@ -150,7 +154,7 @@ var importTable = map[string]row{
 	"internal/journal": {code: []string{"internal/admit", "internal/read", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/ctxerr"}},
 	"internal/read":    {code: []string{"internal/memory", "internal/segment", "internal/mark", "internal/fsys", "internal/ctxerr"}},
 	"internal/notes":   {code: []string{"internal/fsys"}},
-	"internal/budget":  {code: []string{"internal/fsys", "internal/human"}},
+	"internal/budget":  {code: []string{"internal/notes", "internal/fsys", "internal/human"}},
 	"internal/catalog": {},
 	"internal/segment": {code: []string{"github.com/minio/crc64nvme", "github.com/zeebo/xxh3"}},
 	"internal/seekable": {

@@ -1,0 +1,208 @@
+package aof
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/unsent"
+)
+
+// Sending says to which servers a store sends its records, and how far they have come. Package aofclient and the verb
+// aof send call Keep and Note. A program needs Servers and Stop, and Keep if it appends before it begins to send.
+//
+// Retention trims no record that a server still has to get. If the store runs out of room for that reason, appends fail
+// with a *FullError that names the server. Stream.TrimBefore, DeleteStream and Forget do not wait for any server.
+//
+// A Sending has nothing to close, and any number of goroutines and processes may use it. It works until its store or
+// view is closed. An open store sees each change within a few seconds.
+type Sending struct {
+	files unsent.Files
+	log   unsent.Log
+	now   func() time.Time
+	err   error // why there is no directory
+}
+
+// Sending returns what the store knows of the servers that it sends to.
+func (s *Store) Sending() *Sending {
+	life := present(s)
+	log := unsent.Log{Journal: life.journal, Ledger: life.ledger}
+	return &Sending{files: unsent.Files{FS: s.fs}, log: log, now: life.opts.Now}
+}
+
+// Sending is Store.Sending for a directory, whether a program has the store open or not. Its changes are all that is
+// ever written through a View.
+func (v *View) Sending() *Sending {
+	log := unsent.Log{Journal: v.loaded.journal, Ledger: v.loaded.ledger}
+	return &Sending{files: unsent.Files{FS: v.fs}, log: log, now: v.opts.Now, err: v.needsDir("sending")}
+}
+
+// Keep makes retention keep the records of some streams until they are safe at a server, in this life of the store and
+// in all later ones. server is any name for it, such as its URL. names are as StoreReaderOptions.Names, and add to
+// those of earlier calls. The order is durable when Keep returns. A backup has it too, and a bucket does not.
+func (g *Sending) Keep(server string, names []string) error {
+	if g.err != nil {
+		return g.err
+	}
+	if server == "" {
+		return invalidf("the name of the server is empty")
+	}
+	return sendingError(server, g.files.Keep(unsent.Order{Server: server, Names: names, SinceMs: g.now().UnixMilli()}))
+}
+
+// Stop says that the store sends no more to a server. Retention then trims records whether that server has them or not.
+// ErrNotFound: the store does not send there.
+func (g *Sending) Stop(server string) error {
+	if g.err != nil {
+		return g.err
+	}
+	return sendingError(server, g.files.Stop(server))
+}
+
+func sendingError(server string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, unsent.ErrStopped):
+		return fmt.Errorf("%w: the store does not send to %s, or somebody has stopped that", ErrNotFound, server)
+	}
+	return fmt.Errorf("note what is sent to %s: %w", server, translate(err))
+}
+
+// SendNote is the news of an attempt to send.
+type SendNote struct {
+	Streams []SentStream // other streams stay as they were noted
+	Err     error        // why the attempt failed; nil if the server has just answered
+}
+
+// SentStream says how far a server has one stream.
+type SentStream struct {
+	Stream string    // the name at the sender
+	Sent   Cursor    // the last record that the server has; zero if none
+	Safe   Cursor    // the last record that counts as sent: it is in the server's bucket, if there is one
+	Gaps   []SentGap // Note adds them to the earlier ones, and keeps the last eight
+	// Into is the stream at the server that gets the records after seq Parted, because the server has other records
+	// there, from another copy of this store. It is "" if the histories have not parted.
+	Into   string
+	Parted Seq
+}
+
+// SentGap is a range of records that a server lacks, and that the sender does not have any more.
+type SentGap struct{ First, Last Seq }
+
+// Note saves how far a server has come, so that retention may trim what is safe. It rewrites a file of about 100 bytes
+// a stream. If that fails, retention keeps more. ErrNotFound: Keep was not called, or Stop was.
+func (g *Sending) Note(server string, news SendNote) error {
+	if g.err != nil {
+		return g.err
+	}
+	return sendingError(server, g.files.Change(server, func(n *unsent.Note) {
+		if now := g.now().UnixMilli(); news.Err != nil {
+			n.FailedMs, n.Failure = now, news.Err.Error()
+		} else {
+			n.ReachedMs, n.FailedMs, n.Failure = now, 0, ""
+		}
+		g.log.Prune(n)
+		for _, s := range news.Streams {
+			noted := unsent.Stream{
+				Identity: cmp.Or(s.Safe.Stream, s.Sent.Stream), Into: s.Into, Parted: uint64(s.Parted),
+				Sent: unsent.Record{uint64(s.Sent.Seq), s.Sent.Epoch}, Safe: unsent.Record{uint64(s.Safe.Seq), s.Safe.Epoch},
+			}
+			for _, gap := range s.Gaps {
+				noted.Gaps = append(noted.Gaps, [2]uint64{uint64(gap.First), uint64(gap.Last)})
+			}
+			g.log.Put(n, s.Stream, noted)
+		}
+	}))
+}
+
+// SendState says how far a server has the records of the store, as far as that was noted.
+type SendState struct {
+	Server  string
+	Names   []string  // as for Keep
+	Since   time.Time // of the first call of Keep
+	Reached time.Time // when the server was last noted to answer; zero if never
+	Failed  time.Time // when the last attempt failed; zero if it did not
+	Failure string    // why it failed
+	Unsent  uint64    // the sum for all Streams
+	Kept    uint64    // the same
+	Streams []SendStreamState
+}
+
+// SendStreamState is the part of a SendState for one stream.
+type SendStreamState struct {
+	Stream     string
+	Sent, Safe Seq    // see SentStream
+	Unsent     uint64 // durable records after Sent
+	Kept       uint64 // durable records after Safe, which retention does not trim
+	Gaps       []SentGap
+	Into       string
+	Parted     Seq
+}
+
+// Servers lists the servers that the store sends to, sorted by name, with their streams in the same order. If the file
+// of a server is damaged, its name stands for the server, and all streams are kept.
+func (g *Sending) Servers() ([]SendState, error) {
+	if g.err != nil {
+		return nil, nil // a bucket sends nothing
+	}
+	servers, err := unsent.Read(g.files.FS)
+	if err != nil || len(servers) == 0 {
+		return nil, translate(err)
+	}
+	var names []catalog.Named
+	g.log.Ledger.Read(func(c *catalog.Catalog) { names = c.Names() })
+	states := make([]SendState, len(servers))
+	for i := range servers {
+		states[i] = g.stateOf(&servers[i], names)
+	}
+	return states, nil
+}
+
+func (g *Sending) stateOf(to *unsent.Server, names []catalog.Named) SendState {
+	at := func(ms int64) (t time.Time) {
+		if ms != 0 {
+			t = time.UnixMilli(ms)
+		}
+		return t
+	}
+	state := SendState{
+		Server: to.Server, Names: to.Names, Since: at(to.SinceMs), Reached: at(to.ReachedMs), Failed: at(to.FailedMs),
+		Failure: to.Failure,
+	}
+	if to.Unreadable {
+		state.Failure = "the file of this name, which says where the store sends to, cannot be read"
+	}
+	for _, n := range names {
+		var s catalog.StreamState
+		g.log.Ledger.Read(func(c *catalog.Catalog) { s, _ = c.ByOrdinal(n.Ordinal) })
+		lane := g.log.Journal.Lane(n.Ordinal)
+		if lane == nil || !to.Selects(s.Name) {
+			continue
+		}
+		noted := g.log.Noted(&to.Note, &s)
+		after := func(seq uint64) uint64 { return lane.Durable() - min(lane.Durable(), max(seq, lane.First()-1)) }
+		one := SendStreamState{
+			Stream: s.Name, Sent: Seq(noted.Sent[0]), Safe: Seq(noted.Safe[0]), Unsent: after(noted.Sent[0]),
+			Kept: after(noted.Safe[0]), Into: noted.Into, Parted: Seq(noted.Parted),
+		}
+		for _, gap := range noted.Gaps {
+			one.Gaps = append(one.Gaps, SentGap{Seq(gap[0]), Seq(gap[1])})
+		}
+		state.Unsent, state.Kept = state.Unsent+one.Unsent, state.Kept+one.Kept
+		state.Streams = append(state.Streams, one)
+	}
+	return state
+}
+
+// keptFor adds to the cause of a full store that retention waits for servers, if it does.
+func keptFor(err error, servers []string) error {
+	if len(servers) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w; records beyond their limits are kept until they are sent to %s: send them, "+
+		"or give them up with `aof send --stop URL` or Sending.Stop", err, strings.Join(servers, " and "))
+}
