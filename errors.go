@@ -32,7 +32,7 @@ var (
 	ErrTrimmed = ctxerr.Sentinel("aof: trimmed")
 	// ErrTooLarge: the record or batch is over its limit and will never fit.
 	ErrTooLarge = ctxerr.Sentinel("aof: too large")
-	// ErrMismatch is matched by every MismatchError.
+	// ErrMismatch is matched by every MismatchError and ConditionError.
 	ErrMismatch = ctxerr.Sentinel("aof: unexpected next record")
 	// ErrDiverged is matched by every DivergedError.
 	ErrDiverged = ctxerr.Sentinel("aof: the stream does not match the cursor")

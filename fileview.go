@@ -116,7 +116,7 @@ func (v *FileView) Walk(ctx context.Context, ids []uint32, fn func(id uint32, r 
 	var lastType string
 	found, err := v.lone.Walk(ctx, wanted, func(id uint32, r segment.Record) error {
 		rec := Record{Seq: Seq(r.Seq), Time: time.UnixMilli(r.TimeMs), Data: r.Payload}
-		if err := rec.setAttributes(r.Attrs, &lastType); err != nil {
+		if err := rec.setAttributes(&r, &lastType); err != nil {
 			return fmt.Errorf("record %d of stream %d: %w", r.Seq, id, err)
 		}
 		own = fn(id, rec)

@@ -141,7 +141,7 @@ func onStream[T any](ctx context.Context, st *Stream, call func(*Stream) (T, err
 
 // openStream is Store.OpenStream. It returns as soon as the leader has created the stream, or this store can.
 func (f *follower) openStream(ctx context.Context, name string, o *StreamOptions) (*Stream, error) {
-	if _, _, err := f.front.newStream(name, o); err != nil {
+	if err := checkStream(name, o); err != nil {
 		return nil, err
 	}
 	return wait(ctx, func() (*Stream, error) {

@@ -96,7 +96,7 @@ func (s *Store) ForgetAll(ctx context.Context, is func(name string, id uint32) b
 			return err
 		}
 	}
-	if err := s.trimDurable(ctx); err != nil { // some may have been deleted a moment ago
+	if err := allDecided(ctx, s); err != nil { // some may have been deleted a moment ago
 		return err
 	}
 	_, stays := forgetKept(ctx, fsys.Guard(s.fs, s.lock), keptBy(is))
@@ -202,7 +202,7 @@ func (s *Store) deleteOrTrim(ctx context.Context, name string, o ForgetOptions) 
 		before[ordinal] = math.MaxUint64
 	}
 	if live.Ordinal == 0 {
-		return before, s.trimDurable(ctx) // it may have been deleted a moment ago
+		return before, allDecided(ctx, s) // it may have been deleted a moment ago
 	}
 	before[live.Ordinal] = math.MaxUint64
 	if o.Before == 0 {

@@ -111,12 +111,12 @@ func (e *Entry) attributes() []byte {
 
 // setAttributes gives the record copies of its stored attributes. lastType is the type that the caller's previous
 // record had: its string is used again.
-func (r *Record) setAttributes(attrs []byte, lastType *string) error {
+func (r *Record) setAttributes(stored *segment.Record, lastType *string) error {
 	var a segment.Attributes
-	if err := a.Decode(attrs); err != nil {
+	if err := a.Decode(stored.Attrs); err != nil {
 		return err
 	}
-	r.EventTime = a.Time
+	r.EventTime, r.Commit = a.Time, commitOf(stored)
 	if a.Type != nil {
 		if string(a.Type) != *lastType {
 			*lastType = string(a.Type)
@@ -124,7 +124,7 @@ func (r *Record) setAttributes(attrs []byte, lastType *string) error {
 		r.Type = *lastType
 	}
 	if a.Headers > 0 {
-		r.Headers = segment.DecodeHeaders[Header](&a, attrs)
+		r.Headers = segment.DecodeHeaders[Header](&a, stored.Attrs)
 	}
 	return nil
 }

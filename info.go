@@ -23,6 +23,8 @@ type Record struct {
 	Type    string
 	Headers []Header
 
+	Commit CommitRef // zero unless the record is of a Commit of several records
+
 	after *place // nil if it is not from Read
 }
 

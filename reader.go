@@ -320,9 +320,9 @@ func (r *Reader) step(rec *Record) error {
 // record converts rec to its public form in out.
 func (r *Reader) record(out *Record, rec *segment.Record) error {
 	out.Seq, out.Time, out.EventTime, out.Data = Seq(rec.Seq), time.UnixMilli(rec.TimeMs), time.Time{}, rec.Payload
-	out.Type, out.Headers = "", nil
+	out.Type, out.Headers, out.Commit = "", nil, CommitRef{}
 	if len(rec.Attrs) > 0 {
-		if err := out.setAttributes(rec.Attrs, &r.lastType); err != nil {
+		if err := out.setAttributes(rec, &r.lastType); err != nil {
 			*out = Record{}
 			return fmt.Errorf("stream %q, record %d: %w", r.name, rec.Seq, translate(err))
 		}

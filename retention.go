@@ -284,7 +284,7 @@ func (st *Stream) SetRetention(ctx context.Context, r *Retention) error {
 		return d, nil
 	}, ledger.Hooks{Durable: s.journal.FilesMayBeFree})
 	if errors.Is(err, errSetAlready) {
-		return s.trimDurable(ctx)
+		return allDecided(ctx, s)
 	}
 	if err != nil {
 		return err

@@ -210,7 +210,9 @@ func (st *Stream) append(ctx context.Context, b journal.Batch, ack Ack) (Seq, er
 	begin := time.Now()
 	t, err := st.try(b, mayLead, nil)
 	if err != nil {
-		t, err = st.retry(ctx, b, mayLead, err)
+		t, err = inLine(ctx, st.store.journal, st.lane, err, func(w *journal.Waiter) (journal.Ticket, error) {
+			return st.try(b, mayLead, w)
+		})
 	}
 	if err != nil || ack != AckDurable {
 		return Seq(t.First), err
@@ -260,7 +262,7 @@ func (st *Stream) try(b journal.Batch, mayLead bool, w *journal.Waiter) (journal
 	}
 	t, err := st.store.journal.TryAppend(st.lane, b, mayLead, w)
 	if err == journal.ErrFirst {
-		t, err = st.store.ledger.First(st.lane, b, w)
+		t, err = st.store.ledger.Append(journal.CommitOf(st.lane, b), nil, w)
 	}
 	if err != nil {
 		return journal.Ticket{}, st.refused(b.Expect, err)
@@ -298,35 +300,6 @@ func (st *Stream) refused(expected uint64, err error) error {
 		return &MismatchError{Stream: st.name, Expected: Seq(expected), Next: Seq(mismatch.Next)}
 	}
 	return st.store.refusal(err)
-}
-
-// retry queues the append after the appends that are already waiting, and tries until the records are accepted. If
-// waiting cannot help, it returns refused.
-func (st *Stream) retry(ctx context.Context, b journal.Batch, mayLead bool, refused error) (journal.Ticket, error) {
-	block, waits := waitsFor(refused)
-	if !waits {
-		return journal.Ticket{}, refused
-	}
-	w := st.store.journal.Join(st.lane, block)
-	defer w.Leave()
-	first := true
-	select {
-	case <-w.Turn():
-	default:
-		first = false
-		select {
-		case <-w.Turn():
-		case <-ctx.Done():
-			return journal.Ticket{}, ctxerr.Error(ctx)
-		}
-	}
-	return wait(ctx, func() (journal.Ticket, error) {
-		if first {
-			first = false
-			return journal.Ticket{}, refused
-		}
-		return st.try(b, mayLead, w)
-	})
 }
 
 func unsettled(t journal.Ticket, records int, err error) error {
@@ -385,7 +358,7 @@ func (st *Stream) TrimBefore(ctx context.Context, seq Seq) error {
 		s.journal.FilesMayBeFree()
 	}})
 	if errors.Is(err, errTrimmedAlready) {
-		return s.trimDurable(ctx)
+		return allDecided(ctx, s)
 	}
 	if err != nil {
 		return err
@@ -395,8 +368,8 @@ func (st *Stream) TrimBefore(ctx context.Context, seq Seq) error {
 
 var errTrimmedAlready = errors.New("trimmed already")
 
-// trimDurable waits until all decisions so far are durable.
-func (s *Store) trimDurable(ctx context.Context) error {
+// allDecided waits until all decisions so far are durable.
+func allDecided(ctx context.Context, s *Store) error {
 	var last uint64
 	s.ledger.Read(func(c *catalog.Catalog) { last = c.LastSeq() })
 	if err := s.journal.WaitDurable(ctx, s.journal.Lane(0), last); err != nil {

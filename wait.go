@@ -60,6 +60,38 @@ func wait[T any](ctx context.Context, try func() (T, error)) (v T, err error) {
 	}
 }
 
+// inLine queues an append after the appends that are already waiting, and tries until the records are accepted. If
+// waiting cannot help, it returns refused.
+func inLine(
+	ctx context.Context, j *journal.Journal, l *journal.Lane, refused error,
+	try func(*journal.Waiter) (journal.Ticket, error),
+) (journal.Ticket, error) {
+	block, waits := waitsFor(refused)
+	if !waits {
+		return journal.Ticket{}, refused
+	}
+	w := j.Join(l, block)
+	defer w.Leave()
+	first := true
+	select {
+	case <-w.Turn():
+	default:
+		first = false
+		select {
+		case <-w.Turn():
+		case <-ctx.Done():
+			return journal.Ticket{}, ctxerr.Error(ctx)
+		}
+	}
+	return wait(ctx, func() (journal.Ticket, error) {
+		if first {
+			first = false
+			return journal.Ticket{}, refused
+		}
+		return try(w)
+	})
+}
+
 // refusal converts a refusal by the journal to a public error.
 func (s *Store) refusal(err error) error {
 	if err == nil {

@@ -211,7 +211,10 @@ func (r *round) freeze() error {
 	case at.File != 0:
 		return errGone // it is sealed and was given up since
 	}
-	r.begin.Journal = journal.Beginning{Store: r.Locator.Store, Epoch: r.Journal.Epoch() + cold.EpochStep, Next: r.Journal.Directory.NextFile() + cold.EpochStep}
+	r.begin.Journal = journal.Beginning{
+		Store: r.Locator.Store, Epoch: r.Journal.Epoch() + cold.EpochStep,
+		Next: r.Journal.Directory.NextFile() + cold.EpochStep, Joined: r.Journal.Directory.Joined(),
+	}
 	cat.Part()
 	return nil
 }

@@ -180,6 +180,9 @@ func (c *Catalog) SnapshotBound() int {
 	return bodyAt + crcBytes + 14*binary.MaxVarintLen64 + streams + files + packs + lists
 }
 
+// SnapshotBound is the most bytes that the stream adds to a snapshot.
+func (d Created) SnapshotBound() int { return maxStream + maxLimits + len(d.Name) + len(d.Options) }
+
 // DecodeSnapshot is the inverse of EncodeSnapshot. The catalog keeps nothing of b. The error is
 // ErrMalformed or ErrVersion.
 func DecodeSnapshot(b []byte) (*Catalog, Position, [16]byte, error) {

@@ -42,9 +42,14 @@ func (kp *keeper) snapshot() error {
 	return nil // the snapshot is written; room for the next is set aside before another file is prepared
 }
 
-// AdmitStream refuses a new stream if snapshots have no room for its catalog entry: see journal.Room.AdmitStream.
-func (kp *keeper) AdmitStream(cat *catalog.Catalog) error {
-	return kp.cfg.Journal.Room.AdmitStream(kp.snapshots.Lacks(cat))
+// AdmitStreams refuses a new stream, and more that come with it, if snapshots have no room for their catalog entries:
+// see journal.Room.AdmitStream.
+func (kp *keeper) AdmitStreams(cat *catalog.Catalog, more []catalog.Created) error {
+	bytes := cat.SnapshotBound()
+	for _, d := range more {
+		bytes += d.SnapshotBound()
+	}
+	return kp.cfg.Journal.Room.AdmitStream(kp.snapshots.Lacks(bytes))
 }
 
 func (kp *keeper) save(ctx context.Context) error {

@@ -157,7 +157,7 @@ func (j *Journal) TryDecide(payloads [][]byte, background bool, accepted func(),
 	if accepted != nil {
 		accepted()
 	}
-	t, kick := j.decidedLocked(payloads, now)
+	t, kick := j.decidedLocked(payloads, now, false)
 	if durable != nil {
 		j.mu.gather.after = append(j.mu.gather.after, durable)
 	}
@@ -170,14 +170,17 @@ func (j *Journal) TryDecide(payloads [][]byte, background bool, accepted func(),
 	return t, nil
 }
 
-// decidedLocked copies decisions that are accepted, and returns the ticket of the last.
-func (j *Journal) decidedLocked(payloads [][]byte, now int64) (t Ticket, kick bool) {
+// decidedLocked copies decisions that are accepted, and returns the ticket of the last. With joined, they count only
+// together with the frame that follows them.
+func (j *Journal) decidedLocked(payloads [][]byte, now int64, joined bool) (t Ticket, kick bool) {
 	l := j.mu.lanes[0]
 	for _, p := range payloads { // the mutex is held, so all of them join the same round
 		n := segment.FrameLength(1, int64(len(p)))
 		r := j.gatherLocked(n)
 		r.buf = segment.AppendFrame(r.buf, segment.KindControl, 0, l.next, now, [][]byte{p})
-		j.placeLocked(r.buf[len(r.buf)-int(n):], 0)
+		frame := r.buf[len(r.buf)-int(n):]
+		j.placeLocked(frame, 0)
+		segment.SetJoined(frame, joined)
 		var first bool
 		t, first = j.acceptedLocked(r, l, n, 1, false)
 		kick = kick || first

@@ -14,10 +14,12 @@ type Beginning struct {
 	Next  uint64 // hot files get ids from here on
 	Tail  uint64 // the hot file in which the journal ends, 0 if there is none
 	End   int64  // the offset in Tail at which it ends
+
+	Joined bool // the hot files may have joined frames
 }
 
 func (b *Beginning) current() *current {
-	return &current{Store: b.Store, Epoch: b.Epoch, NextID: b.Next, CleanFile: b.Tail, CleanEnd: b.End}
+	return &current{Store: b.Store, Epoch: b.Epoch, NextID: b.Next, CleanFile: b.Tail, CleanEnd: b.End, Joined: b.Joined}
 }
 
 // Begin makes a journal from b and the existing hot files. There must be no journal yet: see Begun. The journal appears

@@ -73,7 +73,7 @@ func TestCurrentSlots(t *testing.T) {
 			alter(t, m, newer, func(b []byte) { b[8] = 2 })
 		}, 0, false, ErrVersion},
 		{"a slot requires a feature that is not known", func(t *testing.T, m *memfs.Mem) {
-			alter(t, m, older, func(b []byte) { b[12] = needsAll + 1 })
+			alter(t, m, older, func(b []byte) { b[12] = 2 * needsJoined })
 		}, 0, false, ErrVersion},
 		{"an optional feature is not known", func(t *testing.T, m *memfs.Mem) {
 			alter(t, m, newer, func(b []byte) { b[16] = 1 })

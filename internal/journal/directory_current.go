@@ -18,7 +18,7 @@ import (
 //	 0  magic "AOF2CUR\0"
 //	 8  u16 version (1), u16 zero
 //	12  u32 required features, u32 optional features. The required bits say that there may be:
-//	    1 placed frames, 2 decisions of version 2, 4 lives that say where they begin
+//	    1 placed frames, 2 decisions of version 2, 4 lives that say where they begin, 8 joined frames
 //	20  16 bytes store id
 //	36  u64 generation: counts up with every write, never 0
 //	44  u64 epoch
@@ -39,7 +39,8 @@ const (
 	needsPlaces = 1 // required features
 	needsSlices = 2
 	needsLives  = 4
-	needsAll    = needsPlaces | needsSlices | needsLives
+	needsAll    = needsPlaces | needsSlices | needsLives // every slot that is written has these
+	needsJoined = 8                                      // only from the first commit on
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -57,6 +58,7 @@ type current struct {
 	CleanEnd   int64
 	Files      []named
 	Lacks      uint32 // features of this version that the slot does not require
+	Joined     bool   // there may be joined frames
 
 	broken bool // a write failed: the slot's content is unknown, and the next write replaces the file
 }
@@ -84,6 +86,9 @@ func (c *current) encode() []byte {
 	copy(b, currentMagic)
 	le.PutUint16(b[8:], 1)
 	le.PutUint32(b[12:], needsAll&^c.Lacks)
+	if c.Joined {
+		b[12] |= needsJoined
+	}
 	copy(b[20:], c.Store[:])
 	le.PutUint64(b[36:], c.Generation)
 	le.PutUint64(b[44:], c.Epoch)
@@ -109,12 +114,13 @@ func decodeCurrent(b []byte) (*current, error) {
 	if string(b[:8]) != currentMagic {
 		return nil, errors.New("not a current file")
 	}
-	if le.Uint16(b[8:]) != 1 || le.Uint32(b[12:])&^needsAll != 0 {
+	if le.Uint16(b[8:]) != 1 || le.Uint32(b[12:])&^(needsAll|needsJoined) != 0 {
 		return nil, fmt.Errorf("%s: %w", currentName, segment.ErrVersion)
 	}
 	c := &current{
 		Generation: le.Uint64(b[36:]), Epoch: le.Uint64(b[44:]), NextID: le.Uint64(b[52:]),
 		CleanFile: le.Uint64(b[60:]), CleanEnd: int64(le.Uint64(b[68:])), Lacks: needsAll &^ le.Uint32(b[12:]),
+		Joined: b[12]&needsJoined != 0,
 	}
 	copy(c.Store[:], b[20:])
 	n := le.Uint32(b[76:])
@@ -241,6 +247,27 @@ func (d *Directory) upgraded(older bool) {
 	if older && d.current.Lacks == 0 {
 		d.event(Event{Kind: Upgraded, Detail: "it goes on in format 3; earlier versions open neither this store nor its bucket any more"})
 	}
+}
+
+// needCommits makes current say that there may be joined frames, before the first is written. A failure does not stop
+// the round. The next write of current replaces the file, and until then earlier versions refuse the frames themselves.
+func (d *Directory) needCommits() {
+	d.hold()
+	first := !d.current.Joined
+	if d.current.Joined = true; first {
+		_ = writeCurrent(d.cfg.FS, &d.current)
+	}
+	d.release()
+	if first {
+		d.event(Event{Kind: Upgraded, Detail: "it has its first commit; versions without commits no longer open it"})
+	}
+}
+
+// Joined reports whether the hot files may have joined frames.
+func (d *Directory) Joined() bool {
+	d.hold()
+	defer d.release()
+	return d.current.Joined
 }
 
 // NextFile is the lowest id that no hot file has had.

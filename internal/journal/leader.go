@@ -30,6 +30,7 @@ type leader struct {
 	begun    time.Time // when file was begun
 	resumes  time.Time // the next round does not begin before this; see Brake
 	unmarked bool      // a sync has ended and no frame says so yet
+	joins    bool      // a round of this life has had joined frames
 	spare    memory    // of the last round
 	next     *round    // the round that gathers after the next one is taken
 	arranger arranger
@@ -162,6 +163,10 @@ func (ld *leader) handOver() bool {
 func (ld *leader) commit(r *round) error {
 	if err := ld.Err(); err != nil {
 		return err
+	}
+	if r.joined && !ld.joins {
+		ld.joins = true
+		ld.dir.needCommits()
 	}
 	ld.landed = ld.landed[:0]
 	var err error

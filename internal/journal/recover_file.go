@@ -140,7 +140,7 @@ func (r *Recovery) takeOpen(c *candidate, acknowledged, limit int64, followed bo
 
 // durableEnd is the offset up to which the last file is known to be durable, from a frame, from Config.Told, or from
 // the snapshot. A snapshot is written once its decisions are durable, which may be before the next frame. With
-// DecidedToo, every decision counts as durable.
+// DecidedToo, every decision counts as durable. So does the rest of a durable decision's commit.
 func (r *Recovery) durableEnd(f *File, v segment.Ending) (int64, error) {
 	acknowledged := v.Acknowledged
 	if told := r.j.cfg.Told; told.File == f.ID {
@@ -148,9 +148,10 @@ func (r *Recovery) durableEnd(f *File, v segment.Ending) (int64, error) {
 	}
 	end := max(segment.HeaderBytes, min(v.End, acknowledged))
 	w := segment.NewWalker(f, f.Nonce, end, v.End, segment.WalkerOptions{Window: scanWindow})
-	for w.Next() {
-		if fr := w.Frame(); fr.Kind == segment.KindControl && (fr.First <= r.start.Seq || r.j.cfg.DecidedToo) {
-			end = fr.End()
+	for joined := false; w.Next(); {
+		fr := w.Frame()
+		if joined || fr.Kind == segment.KindControl && (fr.First <= r.start.Seq || r.j.cfg.DecidedToo) {
+			end, joined = fr.End(), fr.Joined()
 		}
 	}
 	var invalid *segment.InvalidError

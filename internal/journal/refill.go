@@ -43,6 +43,7 @@ func (r *Refill) Add(from uint64, fr *segment.Frame, frame []byte) error {
 	r.roll.Place = min(r.roll.Place, fr.Place)
 	r.lanes[fr.Ordinal] = true
 	r.frame = append(r.frame[:0], frame...)
+	segment.SetJoined(r.frame, false) // parts that were deleted are left out, and the file counts only as a whole
 	return r.write(r.frame, fr.Epoch)
 }
 

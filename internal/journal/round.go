@@ -11,6 +11,7 @@ type round struct {
 	frames int
 	placed uint64        // the last place that had been given out when the round was taken
 	mixed  bool          // frames of one lane do not all lie side by side
+	joined bool          // it has joined frames
 	after  []func()      // run once durable, in order, before any waiter is woken
 	done   chan struct{} // closed when err holds the outcome
 	err    error
@@ -28,6 +29,7 @@ type span struct {
 	nth      int // the lane's index in ends
 	buffer   int // index among the round's buffers, in the order they were filled
 	from, to int
+	fixed    bool // it has decisions, or a part of a Commit: no other span moves past it
 }
 
 // lengthOf is how many bytes spans are together.
@@ -96,7 +98,7 @@ func (r *round) touch(l *Lane, next uint64) {
 		r.spans[len(r.spans)-1].to = len(r.buf)
 		return
 	}
-	r.spans = append(r.spans, span{l.nth, len(r.full), r.end(), len(r.buf)})
+	r.spans = append(r.spans, span{l.nth, len(r.full), r.end(), len(r.buf), !l.isStream()})
 }
 
 // goesOn reports whether the next frame lies in the buffer and the slot of the last
@@ -140,17 +142,18 @@ type chain struct{ first, last int }
 
 // arrange returns the spans of a part in writing order. Those of one stream keep their order. Streams are in the
 // order of their first frames. No span moves past a decision: a stream exists before its first frame, and no frame
-// follows its deletion.
+// follows its deletion. None moves past a Commit: its frames stay together, and no crash keeps it without the records
+// that its conditions have counted.
 func (a *arranger) arrange(part []span, ends []laneEnd) []span {
 	a.out = a.out[:0]
 	for from := 0; from < len(part); {
-		if !ends[part[from].nth].lane.isStream() {
+		if part[from].fixed {
 			a.out = append(a.out, part[from])
 			from++
 			continue
 		}
 		to := from
-		for to < len(part) && ends[part[to].nth].lane.isStream() {
+		for to < len(part) && !part[to].fixed {
 			to++
 		}
 		a.group(part[from:to], len(ends))
@@ -159,7 +162,7 @@ func (a *arranger) arrange(part []span, ends []laneEnd) []span {
 	return a.out
 }
 
-// group arranges spans between which there is no decision. All of the work is
+// group arranges spans that are not fixed. All of the work is
 // in proportion to their number.
 func (a *arranger) group(part []span, lanes int) {
 	if len(a.lanes) < lanes {

@@ -4,6 +4,7 @@ package ledger
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -156,10 +157,14 @@ func (l *Ledger) Decide(build func(*catalog.Catalog) (catalog.Decision, error), 
 	l.mu.Lock()
 	defer l.mu.journal.TellClock() // the callback may call the store, or panic
 	defer l.mu.Unlock()
-	all, encoded, err := l.buildLocked(build, false)
+	d, err := build(l.mu.catalog)
+	if err == nil {
+		err = l.mu.catalog.Check(d)
+	}
 	if err != nil {
 		return journal.Ticket{}, err
 	}
+	all, encoded := l.precededLocked(false, d)
 	t, err := l.mu.journal.TryDecide(encoded, h.Background, h.Locked, h.Durable)
 	if err != nil {
 		return journal.Ticket{}, err
@@ -171,52 +176,18 @@ func (l *Ledger) Decide(build func(*catalog.Catalog) (catalog.Decision, error), 
 	return t, nil
 }
 
-// Begin is Decide for a decision that creates a stream. The stream's first records are accepted in the same step, or
-// both are refused. accepted is called with the stream's lane and the decision's ticket, before other goroutines see
-// the stream. The returned ticket is that of the records.
-func (l *Ledger) Begin(build func(*catalog.Catalog) (catalog.Decision, error), b journal.Batch, accepted func(*journal.Lane, journal.Ticket)) (journal.Ticket, error) {
-	l.mu.Lock()
-	defer l.mu.journal.TellClock() // the callback may call the store, or panic
-	defer l.mu.Unlock()
-	all, encoded, err := l.buildLocked(build, true)
-	if err != nil {
-		return journal.Ticket{}, err
-	}
-	lane, made, first, err := l.mu.journal.TryBegin(encoded, all[len(all)-1].(catalog.Created).Ordinal, b)
-	if err != nil {
-		return journal.Ticket{}, err
-	}
-	l.acceptedLocked(all, encoded, made)
-	accepted(lane, made)
-	return first, nil
-}
-
-// buildLocked builds and checks a decision. It returns the decisions that must precede it, then the decision itself,
-// and their encodings. appends means that records come with the decision.
-func (l *Ledger) buildLocked(build func(*catalog.Catalog) (catalog.Decision, error), appends bool) (all []catalog.Decision, encoded [][]byte, err error) {
-	d, err := build(l.mu.catalog)
-	if err != nil {
-		return nil, nil, err
-	}
-	if err := l.mu.catalog.Check(d); err != nil {
-		return nil, nil, err
-	}
-	all, encoded = l.precededLocked(d, appends)
-	return all, encoded, nil
-}
-
-// precededLocked returns the decisions that must precede d or the first append, followed by d unless it is nil.
-func (l *Ledger) precededLocked(d catalog.Decision, appends bool) (all []catalog.Decision, encoded [][]byte) {
-	if _, claims := d.(catalog.Claimed); !l.mu.began && !claims && l.mu.catalog.Holds() {
+// precededLocked returns the decisions that must come first in this life, followed by own, and their encodings. appends
+// means that records come with them.
+func (l *Ledger) precededLocked(appends bool, own ...catalog.Decision) (all []catalog.Decision, encoded [][]byte) {
+	claims := func(d catalog.Decision) bool { _, is := d.(catalog.Claimed); return is }
+	if !l.mu.began && !slices.ContainsFunc(own, claims) && l.mu.catalog.Holds() {
 		all = append(all, catalog.Lapsed{})
 	}
 	// If first > end, the next life could not know without Began that the places in between have no records.
 	if end, first := l.mu.journal.FirstPlaces(); !l.mu.appends && (appends || first > end) {
 		all = append(all, l.lifeLocked())
 	}
-	if d != nil {
-		all = append(all, d)
-	}
+	all = append(all, own...)
 	for _, d := range all {
 		encoded = append(encoded, catalog.Encode(nil, d))
 	}

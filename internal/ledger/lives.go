@@ -1,48 +1,11 @@
 package ledger
 
 import (
-	"errors"
 	"math"
 
 	"github.com/aof2/aof/internal/catalog"
-	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/read"
 )
-
-// First appends records that journal.TryAppend has refused with ErrFirst. The decision where this life begins is
-// written with them, so it needs no sync of its own.
-func (l *Ledger) First(lane *journal.Lane, b journal.Batch, w *journal.Waiter) (journal.Ticket, error) {
-	t, err := l.first(lane, b, w)
-	if errors.Is(err, errBegan) {
-		return l.mu.journal.TryAppend(lane, b, false, w) // it may report a clock step, so no lock is held
-	}
-	return t, err
-}
-
-// errBegan means that the beginning of this life is decided, but the records are not accepted yet.
-var errBegan = errors.New("ledger: this life has begun to append")
-
-func (l *Ledger) first(lane *journal.Lane, b journal.Batch, w *journal.Waiter) (journal.Ticket, error) {
-	l.mu.Lock()
-	defer l.mu.journal.TellClock() // the callback may call the store, or panic
-	defer l.mu.Unlock()
-	if l.mu.appends {
-		return journal.Ticket{}, errBegan // another append was faster
-	}
-	all, encoded := l.precededLocked(nil, true)
-	decided, t, err := l.mu.journal.TryBoth(encoded, lane, b, w)
-	if errors.Is(err, journal.ErrTooLarge) { // the records may fill a whole hot file
-		if decided, err = l.mu.journal.TryDecide(encoded, false, nil, nil); err == nil {
-			l.acceptedLocked(all, encoded, decided)
-			return journal.Ticket{}, errBegan
-		}
-	}
-	if err != nil {
-		return journal.Ticket{}, err
-	}
-	l.acceptedLocked(all, encoded, decided)
-	return t, nil
-}
 
 // lifeLocked is the decision that this life begins to append.
 func (l *Ledger) lifeLocked() catalog.Began {

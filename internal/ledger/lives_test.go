@@ -12,8 +12,10 @@ import (
 
 // appendFirst appends the first records of a life to stream 1, and returns the life.
 func appendFirst(s *barestore.Store, records int) catalog.Life {
-	b := journal.Batch{Records: make([][]byte, records)}
-	s.Do(func() (journal.Ticket, error) { return s.Ledger.First(s.Journal.Lane(1), b, nil) })
+	p := journal.Part{Lane: s.Journal.Lane(1), Batch: journal.Batch{Records: make([][]byte, records)}}
+	s.Do(func() (journal.Ticket, error) {
+		return s.Ledger.Append(&journal.Commit{Parts: []journal.Part{p}}, nil, nil)
+	})
 	life, _ := s.Catalog().LifeAt(math.MaxUint64)
 	return life
 }
@@ -56,21 +58,29 @@ func TestACopyHasOnlyThePastThatItShares(t *testing.T) {
 	check("after the copy has appended")
 }
 
+// newStream is the ledger.Streams of a commit that creates stream 2.
+type newStream struct{ told bool }
+
+func (*newStream) Find(*catalog.Catalog) ([]catalog.Created, error) {
+	return []catalog.Created{{Ordinal: 2, Name: "b"}}, nil
+}
+
+func (n *newStream) Made(journal.Ticket) { n.told = true }
+
 func TestAStreamBeginsWithItsRecordsOrNotAtAll(t *testing.T) {
 	s := barestore.Open(t, memfs.New(1))
 	s.Create("a")
-	var lane *journal.Lane
+	var made newStream
 	begin := func(record []byte) (journal.Ticket, error) {
-		return s.Ledger.Begin(func(*catalog.Catalog) (catalog.Decision, error) {
-			return catalog.Created{Ordinal: 2, Name: "b"}, nil
-		}, journal.Batch{Records: [][]byte{record}}, func(l *journal.Lane, _ journal.Ticket) { lane = l })
+		p := journal.Part{Lane: journal.NewLane(2), Batch: journal.Batch{Records: [][]byte{record}}}
+		return s.Ledger.Append(&journal.Commit{Parts: []journal.Part{p}}, &made, nil)
 	}
-	if _, err := begin(make([]byte, barestore.FileSize)); err == nil || lane != nil || s.Catalog().LastSeq() != 1 {
+	if _, err := begin(make([]byte, barestore.FileSize)); err == nil || made.told || s.Catalog().LastSeq() != 1 {
 		t.Fatalf("with a record that is too large: %d decisions, %v", s.Catalog().LastSeq(), err)
 	}
 	s.Do(func() (journal.Ticket, error) { return begin([]byte("one")) })
-	if lane == nil || lane.Ordinal != 2 {
-		t.Fatal("the caller is not given the stream's lane")
+	if !made.told || s.Journal.Lane(2) == nil {
+		t.Fatal("the caller or the journal does not know the stream")
 	}
 	s = barestore.Open(t, s.Kill())
 	life, _ := s.Ledger.LifeAt(1)

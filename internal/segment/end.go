@@ -13,7 +13,7 @@ type Ending struct {
 	Acknowledged int64  // the data is known to have been acknowledged up to here
 	Damage       []Hole // before End: acknowledged bytes that do not verify
 	Torn         int64  // bytes of frames after End, which were written and never acknowledged
-	Cut          *Hole  // the frame at End, if one begins there and not all of its records verify
+	Cut          *Hole  // the frame that ends the data, if its header verifies and not all of its records do
 	Told         int64  // FindEnd has passed the frames up to here to fn
 }
 
@@ -38,69 +38,104 @@ type Ending struct {
 // the hole. After the acknowledged offset, the batch is torn. Before that offset, the frame's other records are still
 // good.
 //
-// If fn is not nil, it is called with each frame as soon as it is certain that the frame counts: for all frames before
-// the first hole, and for all frames if everything up to limit was acknowledged. Ending.Told says how far that went.
-// The frames from there to End count too; a caller that needs them reads them again.
+// A commit counts as a whole too. If the torn end lies inside it, the data ends before its first frame.
+//
+// If fn is not nil, it is called with each frame as soon as it is certain that the frame counts: for all whole commits
+// and other frames before the first hole, and for all frames if everything up to limit was acknowledged. Ending.Told
+// says how far that went. The frames from there to End count too; a caller that needs them reads them
+// again.
 func FindEnd(r io.ReaderAt, nonce uint64, acknowledged, limit int64, fn func(*Walker) error) (Ending, error) {
 	e := Ending{End: HeaderBytes, Acknowledged: acknowledged, Told: HeaderBytes}
 	settled := acknowledged >= limit
-	var holes []Hole
+	var holes []breach
 	var behind []Frame // frames after the first hole
+	var again Walker
+	whole := int64(HeaderBytes) // the end of the last frame that is not joined
 	s := NewScan(r, nonce, HeaderBytes, limit, WalkerOptions{Window: endWindow})
 	for s.Next() {
 		if h := s.Hole(); h != nil {
-			holes = append(holes, *h)
+			holes = append(holes, breach{*h, whole})
 			continue
 		}
 		fr := s.Frame()
 		e.Acknowledged = max(e.Acknowledged, fr.Watermark)
-		e.End = fr.End()
 		bad, err := s.CheckFrame()
 		if err != nil {
 			return e, err
 		}
 		if bad != nil {
-			holes = append(holes, *bad)
+			holes = append(holes, breach{*bad, whole})
 		}
 		if len(holes) > 0 && len(behind) < maxAccounted {
 			fr.Ext = nil
 			behind = append(behind, fr)
 		}
-		if fn != nil && (settled || len(holes) == 0) {
-			e.Told = fr.End()
-			if err := fn(s.Walker); err != nil {
-				return e, err
-			}
+		if !fr.Joined() {
+			whole = fr.End()
+		}
+		if fn == nil || !settled && (len(holes) > 0 || fr.Joined()) {
+			continue
+		}
+		if !settled && e.Told < fr.Offset {
+			err = again.repeat(s.Walker, e.Told, fr.Offset, fn)
+		}
+		if e.Told = fr.End(); err == nil {
+			err = fn(s.Walker)
+		}
+		if err != nil {
+			return e, err
 		}
 	}
 	if s.Err() != nil {
 		return e, s.Err()
 	}
+	e.End = whole
 	e.conclude(holes)
-	for _, fr := range behind {
-		if fr.Offset >= e.End {
+	for from := e.End + e.Torn; len(behind) > 0; behind = behind[1:] {
+		if fr := behind[0]; fr.Offset >= from {
 			e.Torn += fr.Length
 		}
 	}
 	return e, nil
 }
 
-// conclude separates damage from the torn end. On entry, End is the end of the last frame.
-func (e *Ending) conclude(holes []Hole) {
+// repeat calls fn with frames that another walker has passed. It reads them only if that walker no longer holds them.
+func (w *Walker) repeat(other *Walker, from, to int64, fn func(*Walker) error) error {
+	if b := other.win.held(from, int(to-from)); b != nil {
+		w.ResetBytes(b, from, other.nonce)
+	} else {
+		w.Reset(other.win.r, other.nonce, from, to)
+	}
+	for w.Next() {
+		if err := fn(w); err != nil {
+			return err
+		}
+	}
+	return w.Err()
+}
+
+// breach is a hole. The frames from whole up to the hole are joined to the bytes in it.
+type breach struct {
+	Hole
+	whole int64
+}
+
+// conclude separates damage from the torn end. On entry, End is the end of the last frame that is not joined.
+func (e *Ending) conclude(holes []breach) {
 	for _, h := range holes {
 		if h.Off >= e.Acknowledged {
-			e.End = h.Off
-			if h.Records != nil {
-				e.Cut = &h
+			e.End = max(h.whole, e.Acknowledged)
+			if e.Torn = h.Off - e.End; h.Records != nil {
+				e.Cut = &h.Hole
 			}
 			return
 		}
 		if h.Records == nil && h.End > e.Acknowledged {
 			h.End, e.End = e.Acknowledged, e.Acknowledged
-			e.Damage = append(e.Damage, h)
+			e.Damage = append(e.Damage, h.Hole)
 			return
 		}
-		e.Damage = append(e.Damage, h)
+		e.Damage = append(e.Damage, h.Hole)
 	}
 	e.End = max(e.End, e.Acknowledged)
 }

@@ -36,7 +36,11 @@ func TestConclude(t *testing.T) {
 	}
 	for _, row := range rows {
 		v := Ending{End: row.end, Acknowledged: row.acked}
-		v.conclude(row.holes)
+		var holes []breach
+		for _, h := range row.holes {
+			holes = append(holes, breach{h, h.Off})
+		}
+		v.conclude(holes)
 		var damage [][2]int64
 		for _, s := range v.Damage {
 			damage = append(damage, [2]int64{s.Off, s.End})

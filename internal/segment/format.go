@@ -89,7 +89,7 @@ const (
 //	 4  4  length of the whole frame
 //	 8  4  CRC32C, see below
 //	12  1  kind
-//	13  1  flags: 1 for a placed frame, see below; another one needs a newer program
+//	13  1  flags: 1 placed and 2 joined, see below; another one needs a newer program
 //	14  2  length of the extensions
 //	16  4  stream ordinal; 0 is the store's own
 //	20  4  count of records
@@ -119,6 +119,9 @@ const (
 // For each gap the extension has two unsigned varints: the number of records since the last gap, and the number of
 // places in the gap.
 //
+// A placed frame of records or decisions is joined if the next frame belongs to the same commit. The frames of a commit
+// follow each other in one file and one round, and count together or not at all. Segments have no joined frames.
+//
 // The frame's checksum runs over nonce (8), file offset (8), length (4) and
 // sync word (4), then over the frame from byte 12 to the end of the record
 // headers. The offset makes a frame valid at its own offset only: a copy of a
@@ -135,6 +138,8 @@ const (
 //	   1 12  the caller's time: seconds since 1970 (8, signed), nanoseconds (4)
 //	0x83  -  a header: length of the name (1), name, value. Behind an attribute of 255 bytes it goes on in the next one,
 //	         which may be empty
+//	0x84  -  first in each record of a commit that has several: the record's index among them and their number, as
+//	         unsigned varints
 //	0x85  -  the record's type
 const (
 	// FrameHeaderBytes is the size of a frame's fixed header.
@@ -167,6 +172,7 @@ const (
 	placedWatermarkAt = 44
 	placeAt           = 48
 	flagPlaced        = 1
+	flagJoined        = 2
 
 	recLengthAt = 0
 	recSumAt    = 4

@@ -2,7 +2,6 @@ package segment
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -52,20 +51,5 @@ func readOver(t *testing.T, name string, frame, attrs []byte, payload string) {
 	out := build(t, 42, Start{Ordinal: 7, First: 100}, []given{{r, 9}})
 	if got, _ := read(t, out.all); !bytes.Equal(got[0].Attrs, attrs) {
 		t.Errorf("%s: the segment has %d bytes of attributes, not %d", name, len(got[0].Attrs), len(attrs))
-	}
-}
-
-// Flag 2 says that the next frame belongs to the same batch. Who does not know that might keep one without the other.
-func TestABatchOverSeveralStreamsIsRefused(t *testing.T) {
-	first := AppendFrame(nil, KindData, 7, 100, testTime, [][]byte{[]byte("one"), []byte("two")})
-	SetPlace(first, 1000)
-	first[flagsAt] |= 2
-	second := AppendFrame(nil, KindData, 8, 5, testTime, [][]byte{[]byte("three")})
-	SetPlace(second, 1002)
-	all := finishedAt(first)
-	FinishFrame(second, testNonce, HeaderBytes+int64(len(first)), HeaderBytes, 9)
-	w := walkOne(golden.Hex(t, "later-several", append(all, second...)))
-	if w.Next() || !errors.Is(w.Err(), ErrVersion) {
-		t.Errorf("the frame is %+v, %v", w.Frame(), w.Err())
 	}
 }

@@ -168,7 +168,7 @@ func (f *Frame) judge(head int64, total tableTotal) (reason string, err error) {
 	if f.Kind == 0 {
 		return ReasonMalformed, nil
 	}
-	if f.Kind > KindRoll || f.Flags&^flagPlaced != 0 || total.zero != 0 {
+	if f.Kind > KindRoll || f.Flags&^f.knownFlags() != 0 || total.zero != 0 {
 		return "", fmt.Errorf("frame at %d, %s, flags %#x, record flags %#x: %w", f.Offset, f.Kind, f.Flags, total.zero, ErrVersion)
 	}
 	if len(f.Ext) > 0 {

@@ -140,11 +140,11 @@ func (s *Set) noteSpare() {
 	s.mu.spare = slices.Max(s.spares[:])
 }
 
-// Lacks is how much larger the next snapshot may become than the file that is set aside for it.
-func (s *Set) Lacks(c *catalog.Catalog) int64 {
+// Lacks is how much larger a snapshot of so many bytes is than the file that is set aside for the next one.
+func (s *Set) Lacks(bytes int) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return max(0, int64(c.SnapshotBound())-s.mu.spare)
+	return max(0, int64(bytes)-s.mu.spare)
 }
 
 // keepAsSpare gives the room of a snapshot that is no longer needed to the next one. The old name must be gone from

@@ -19,7 +19,7 @@ import (
 var waitForTurn = []string{
 	"Store.AdoptBucket", "Store.BeginStream", "Store.CreateStream", "Store.DeleteStream", "Store.Evict", "Store.Forget",
 	"Store.ForgetAll", "Store.GiveUp", "Store.Mend", "Store.Reclaim", "Store.RunRetention", "Store.Seal", "Store.Upload",
-	"Store.Writable",
+	"Store.Writable", "Store.Commit", "Store.TryCommit",
 	"Stream.Append", "Stream.AppendBatch", "Stream.Delete", "Stream.Evict", "Stream.Hydrate", "Stream.SetRetention",
 	"Stream.TrimBefore", "Stream.TryAppend", "Stream.TryAppendBatch", "Stream.TryHydrate",
 }
@@ -29,6 +29,7 @@ func argument(ctx context.Context, t *testing.T, of reflect.Type) reflect.Value 
 	for _, v := range []any{
 		ctx, "s", aof.Seq(1), kit.Batch(aof.AckBucket, []byte("x")), io.Discard,
 		[][]byte{[]byte("x")},
+		&aof.Commit{Append: []aof.Part{{Stream: "s", Records: []aof.Entry{{}}}}},
 		aof.ReaderOptions{ToNewest: true},
 		aof.StoreReaderOptions{ToNewest: true},
 		func(aof.Event) {},

@@ -190,6 +190,7 @@ var importTable = map[string]row{
 	// Tests of the whole: they stand above everything and nothing imports them.
 	"test/kit":       {code: []string{".", "aoftest", "internal/fsys", "internal/fsys/memfs", "object", "object/objecttest"}},
 	"test/append":    ofPromise,
+	"test/commit":    ofPromise,
 	"test/open":      ofPromise,
 	"test/read":      ofPromise,
 	"test/tiers":     ofPromise,

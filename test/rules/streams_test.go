@@ -8,11 +8,11 @@ import (
 // A Stream exists only through its Store: one is made where a stream is created and where its handle is first asked for,
 // and nowhere else, tests and other packages included.
 func TestStreamsComeFromAStoreOnly(t *testing.T) {
-	makers := map[string]int{"newStream": 0, "handle": 0}
+	makers := map[string]int{"add": 0, "handle": 0}
 	for _, s := range repository(t).sources {
 		for _, d := range s.ast.Decls {
 			name := ""
-			if f, ok := d.(*ast.FuncDecl); ok && s.path == "store.go" {
+			if f, ok := d.(*ast.FuncDecl); ok && (s.path == "store.go" || s.path == "create.go") {
 				name = f.Name.Name
 			}
 			ast.Inspect(d, func(n ast.Node) bool {

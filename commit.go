@@ -1,0 +1,236 @@
+package aof
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/segment"
+)
+
+// Commit is records for one stream or several, and the conditions under which they are appended. After any crash,
+// restore or takeover, all of the records are there or none. They have one time, and follow each other in the order of
+// all streams. Together they have the limit MaxBatch.
+type Commit struct {
+	If     []Condition // all have to hold
+	Append []Part      // at least one; a stream may have several
+	Ack    Ack         // only for Store.Commit
+}
+
+// Part is the records of a Commit for one stream. If the stream does not exist, the commit creates it.
+type Part struct {
+	Stream  string
+	Records []Entry        // at least one
+	Options *StreamOptions // they apply only if this part creates the stream
+}
+
+// Receipt says where the records of a Commit are.
+type Receipt struct {
+	Parts []PartReceipt // in the order of Commit.Append
+}
+
+// PartReceipt says where the records of a Part are.
+type PartReceipt struct {
+	Stream      string
+	First, Last Seq
+	Cursor      Cursor // right after Last
+}
+
+// CommitRef says to which Commit a record belongs.
+type CommitRef struct {
+	Place   uint64 // of the commit's first record: it distinguishes the commit from all others of the store
+	Index   int    // how many records of the commit come before this one
+	Records int    // how many records the commit has
+}
+
+// commitOf returns the CommitRef of a record.
+func commitOf(rec *segment.Record) CommitRef {
+	index, records := segment.DecodeCommit(rec.Attrs)
+	if records == 0 {
+		return CommitRef{}
+	}
+	return CommitRef{Place: rec.Place - uint64(index), Index: index, Records: records}
+}
+
+// TryCommit accepts a commit, or refuses it without effect. It ignores the commit's Ack, and never waits for the disk.
+// The records become durable together, so WaitDurable for any of them waits for all.
+//
+// *ConditionError: a condition does not hold. ErrInvalid: there is no part, a part has no record, a name is not valid,
+// or two conditions contradict each other. The other errors are those of Stream.TryAppend and CreateStream.
+func (s *Store) TryCommit(c *Commit) (Receipt, error) {
+	m, err := newCommitting(&s.opts, c)
+	if err == nil {
+		err = notInTurn(s)
+	}
+	if err != nil {
+		return Receipt{}, err
+	}
+	m.bind(present(s))
+	if _, err := m.try(nil); err != nil {
+		return Receipt{}, err
+	}
+	return m.receipt(), nil
+}
+
+// Commit appends the records of a commit if all of its conditions hold, and returns when its Ack says. It takes one
+// sync. If there is no room it waits, in order with the waiting appends, and then checks the conditions again.
+//
+// An *UnsettledError comes with the receipt, and names the records of the first part. The whole commit was accepted:
+// do not make it again. After any other error nothing was appended. These errors are the context's, and those of
+// TryCommit except ErrWouldBlock. AckBucket is refused as by Stream.AppendBatch.
+func (s *Store) Commit(ctx context.Context, c *Commit) (Receipt, error) {
+	m, err := newCommitting(&s.opts, c)
+	if err != nil {
+		return Receipt{}, err
+	}
+	if c.Ack <= AckBucket { // a follower does not wait with a commit that every life refuses
+		if err := inTurn(ctx, &s); err != nil {
+			return Receipt{}, err
+		}
+	}
+	if err := s.uploads.checkAck(c.Ack); err != nil {
+		return Receipt{}, err
+	}
+	begin := time.Now()
+	m.bind(s)
+	t, err := m.try(nil)
+	if err != nil {
+		// The line ends a wait when its lane is deleted. A commit goes by names, so it waits as no stream's.
+		if t, err = inLine(ctx, s.journal, s.journal.Lane(0), err, m.try); err != nil {
+			return Receipt{}, err
+		}
+	}
+	done := m.receipt()
+	if c.Ack == AckAccepted {
+		return done, nil
+	}
+	first := done.Parts[0]
+	if err := s.journal.Wait(ctx, t); err != nil {
+		return done, &UnsettledError{First: first.First, Last: first.Last, Err: translate(err)}
+	}
+	s.appendTime.Since(begin)
+	for i := 0; c.Ack == AckBucket && i < len(done.Parts); i++ {
+		p := done.Parts[i]
+		records := catalog.Range{Ordinal: m.Parts[i].Lane.Ordinal, First: uint64(p.First), Last: uint64(p.Last)}
+		if err := s.uploads.wait(ctx, records); err != nil {
+			return done, &UnsettledError{First: first.First, Last: first.Last, Durable: true, Err: err}
+		}
+	}
+	return done, nil
+}
+
+// committing is a Commit on its way into the journal. It is the ledger.Streams of that commit.
+type committing struct {
+	creation
+	journal.Commit
+	asked      *Commit
+	conditions conditions
+	createdMs  []int64 // of the stream of each part
+}
+
+// newCommitting checks a commit and converts its records.
+func newCommitting(o *Options, c *Commit) (*committing, error) {
+	if c == nil || len(c.Append) == 0 {
+		return nil, invalidf("a commit needs at least one part")
+	}
+	m := &committing{asked: c, createdMs: make([]int64, len(c.Append))}
+	m.Parts = make([]journal.Part, len(c.Append))
+	records := 0
+	for _, p := range c.Append {
+		records += len(p.Records)
+	}
+	index, length := 0, int64(0)
+	for i, p := range c.Append {
+		b, err := (&Batch{Records: p.Records}).journal()
+		if err = cmp.Or(checkStream(p.Stream, p.Options), err, o.checkBatch(&b)); err != nil {
+			return nil, fmt.Errorf("%w (part %d of the commit)", err, i+1)
+		}
+		if records > 1 {
+			markCommit(&b, index, records)
+		}
+		m.Parts[i].Batch, index, length = b, index+len(p.Records), length+b.Length()
+		if length > o.MaxBatch {
+			return nil, fmt.Errorf("%w: the commit's %d records take more than MaxBatch, which is %d bytes",
+				ErrTooLarge, records, o.MaxBatch)
+		}
+	}
+	var err error
+	m.conditions, err = newConditions(c.If)
+	return m, err
+}
+
+// markCommit makes each record of a batch say where it stands in its commit. index is that of the first record.
+func markCommit(b *journal.Batch, index, records int) {
+	if b.Attrs == nil {
+		b.Attrs = make([][]byte, len(b.Records))
+	}
+	size := len(b.Attrs) * segment.MaxCommitAttributeBytes
+	for _, own := range b.Attrs {
+		size += len(own)
+	}
+	all := make([]byte, 0, size)
+	for i, own := range b.Attrs {
+		from := len(all)
+		all = append(segment.AppendCommit(all, index+i, records), own...)
+		b.Attrs[i] = all[from:]
+	}
+}
+
+// bind chooses the life of the store that accepts the commit.
+func (m *committing) bind(s *Store) {
+	if m.store = s; len(m.conditions) > 0 {
+		m.conditions.judgeCursors(s.ledger)
+		m.Check = m.conditions.check
+	}
+}
+
+// try makes one attempt.
+func (m *committing) try(w *journal.Waiter) (journal.Ticket, error) {
+	t, err := m.store.ledger.Append(&m.Commit, m, w)
+	return t, m.store.refusal(err)
+}
+
+// Find implements ledger.Streams.
+func (m *committing) Find(c *catalog.Catalog) ([]catalog.Created, error) {
+	j := m.store.journal
+	m.conditions.find(c, j)
+	m.streams, m.decisions = nil, nil
+	var made map[string]*Stream
+	for i, p := range m.asked.Append {
+		if state, ok := c.ByName(p.Stream); ok {
+			m.Parts[i].Lane, m.createdMs[i] = j.Lane(state.Ordinal), state.CreatedMs
+			continue
+		}
+		if made == nil {
+			made = map[string]*Stream{}
+		}
+		if made[p.Stream] == nil {
+			made[p.Stream] = m.add(c, p.Stream, p.Options)
+		}
+		m.Parts[i].Lane, m.createdMs[i] = made[p.Stream].lane, made[p.Stream].created.UnixMilli()
+	}
+	m.Joined = len(m.Parts)+len(m.decisions) > 1
+	return m.decisions, m.admit(c)
+}
+
+// receipt describes the commit once it has been accepted.
+func (m *committing) receipt() Receipt {
+	done := Receipt{Parts: make([]PartReceipt, len(m.Parts))}
+	lives, place := epochs{ledger: m.store.ledger}, m.Place-1
+	for i, p := range m.Parts {
+		name, n := m.asked.Append[i].Stream, len(p.Records)
+		last := segment.Record{TimeMs: m.TimeMs, Payload: p.Records[n-1]}
+		if place += uint64(n); p.Attrs != nil {
+			last.Attrs = p.Attrs[n-1]
+		}
+		at := Cursor{
+			Stream: m.store.journal.Identity(p.Lane, name, m.createdMs[i]),
+			Epoch:  lives.of(place, 0), Seq: Seq(p.First) + Seq(n) - 1, Digest: last.Fingerprint(),
+		}
+		done.Parts[i] = PartReceipt{Stream: name, First: Seq(p.First), Last: at.Seq, Cursor: at}
+	}
+	return done
+}
