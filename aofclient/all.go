@@ -146,6 +146,7 @@ func recordsOfAll(b []byte, store uint64) (all []aof.StreamRecord, err error) {
 	w := window{b: b, to: len(b)}
 	at := aof.Position{Store: store}
 	var r aof.StreamRecord
+	var before wire.Before
 	for {
 		kind, content, err := w.item()
 		if err != nil {
@@ -154,15 +155,16 @@ func recordsOfAll(b []byte, store uint64) (all []aof.StreamRecord, err error) {
 		switch kind {
 		case wire.ItemStream:
 			r.Stream, err = wire.ParseItemStream(content, &at)
-		case wire.ItemTime:
-			r.EventTime, err = wire.ParseItemTime(content)
 		case wire.ItemRecord:
 			if err = wire.ParseItemRecord(content, &r.Record, &at.Record); err == nil {
+				before.Fill(&r.Record)
 				all = append(all, r.WithPosition(at))
 				r = aof.StreamRecord{}
 			}
 		case wire.ItemEnd:
 			return all, nil
+		default:
+			_, err = before.Take(kind, content)
 		}
 		if err != nil {
 			return nil, err

@@ -100,7 +100,8 @@ func (r *Reader) advance() error {
 
 // hangUp ends the answer that is being read. What has arrived of the next record is forgotten.
 func (r *Reader) hangUp() {
-	r.window.from, r.window.to, r.event = 0, 0, time.Time{}
+	r.window.from, r.window.to = 0, 0
+	r.before.Reset()
 	if a := r.answer; a != nil {
 		a.silence.Stop()
 		a.cancel()

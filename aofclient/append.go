@@ -46,12 +46,14 @@ func (st *Stream) AppendBatch(ctx context.Context, b *aof.Batch) (aof.Seq, error
 	l := &load{records: len(b.Records), expect: b.ExpectNext, ack: b.Ack}
 	size := 0
 	for i := range b.Records {
-		size += 2*wire.ItemHeadBytes + wire.ItemTimeBytes + len(b.Records[i].Data)
+		if err := b.Records[i].Check(); err != nil {
+			return 0, fmt.Errorf("record %d of the batch: %w", i+1, err)
+		}
+		size += wire.ItemEntryBytes(&b.Records[i])
 	}
 	l.body = make([]byte, 0, size)
 	for i := range b.Records {
-		l.body = wire.AppendItemTime(l.body, b.Records[i].EventTime)
-		l.body = wire.AppendItem(l.body, wire.ItemData, b.Records[i].Data)
+		l.body = wire.AppendItemEntry(l.body, &b.Records[i])
 	}
 	return st.append(ctx, l)
 }

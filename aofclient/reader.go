@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/ctxerr"
@@ -59,11 +58,11 @@ type Reader struct {
 	scans   bool // up to the newest record, and waits for none
 	newest  bool // to is what the first answer says
 	closed  bool
-	event   time.Time // of the next record
-	tail    bool      // the server has no further record
-	done    bool      // the server has sent all up to the end
-	cut     bool      // the last answer was cut off
-	answer  *answer   // that is being read; nil is none
+	before  wire.Before // the items of the next record
+	tail    bool        // the server has no further record
+	done    bool        // the server has sent all up to the end
+	cut     bool        // the last answer was cut off
+	answer  *answer     // that is being read; nil is none
 	window  window
 	pause   pause
 	step    *step // under way in another goroutine
@@ -261,12 +260,6 @@ func (r *Reader) take(rec *aof.Record) error {
 		switch kind {
 		case wire.ItemRecord:
 			return r.record(rec, content)
-		case wire.ItemTime:
-			t, err := wire.ParseItemTime(content)
-			if err != nil {
-				return r.broken(err)
-			}
-			r.event = t
 		case wire.ItemTail:
 			r.tail = true
 		case wire.ItemEnd:
@@ -274,6 +267,10 @@ func (r *Reader) take(rec *aof.Record) error {
 		case wire.ItemProblem:
 			if err := r.problem(content); err != nil {
 				return err
+			}
+		default:
+			if _, err := r.before.Take(kind, content); err != nil {
+				return r.broken(err)
 			}
 		}
 	}
@@ -298,7 +295,7 @@ func (r *Reader) record(rec *aof.Record, content []byte) error {
 		*rec = aof.Record{}
 		return r.broken(fmt.Errorf("record %d stands behind record %d", at.Seq, r.at.Seq))
 	}
-	rec.EventTime, r.event = r.event, time.Time{}
+	r.before.Fill(rec)
 	r.at, r.tail, r.pause = at, false, pause{}
 	return nil
 }

@@ -38,11 +38,14 @@ appended, stderr says how many bytes are missing, and the exit code is 1.
 With --event-time, the time that a record begins with becomes its event time. In a line of
 JSON it is that of a field such as "time". cat --event-time selects by these.
 
-With --format json, each line is a record as cat --format json prints it. JSON of your own is
-appended as it is, without this flag. Event times are kept as they are, in any order, also
-those in the future. A record without one gets the time at which it was stored before, or none
-if the line has no time either. The new store counts its own seqs and times, and --since and
-age limits go by those. Blank lines are passed over.
+With --type and --header, each record gets this type and these headers. cat --format json
+prints them, and cat --type selects by the type.
+
+With --format json, each line is a record as cat --format json prints it, with its type and
+headers. JSON of your own is appended as it is, without this flag. Event times are kept as they
+are, in any order, also those in the future. A record without one gets the time at which it was
+stored before, or none if the line has no time either. The new store counts its own seqs and
+times, and --since and age limits go by those. Blank lines are passed over.
 
 If append ends before all of the input is durable, it says how much is, and with which
 command to go on. That has --skip N, which passes over the first N records of the input.
@@ -73,7 +76,7 @@ record, and expected is present if that should have been another one:
 
 const appendExample = `  aof append orders orders.txt more.txt
   aof append web1 /var/log/web.log --follow
-  aof append orders paid.txt --ack bucket
+  aof append orders paid.txt --type order.paid --header by=Ada --ack bucket
   aof append orders --expect-next 11 decided.txt
   find . -print0 | aof append files --null
   aof cat orders --format json | aof append orders --format json --dir copy
@@ -118,6 +121,9 @@ func (a *app) appendCommand() *cobra.Command {
 			}
 			ap := &appender{oneBatch: follow, behind: behind.cursor, skip: skip.value, skips: skip.value, expect: aof.Seq(expect.value)}
 			ap.bucket = ack.value == "bucket"
+			if ap.labels, err = o.labels(); err != nil {
+				return err
+			}
 			return a.append(cmd.Context(), ap, args[0], args[1:], format)
 		},
 	}
@@ -128,6 +134,8 @@ func (a *app) appendCommand() *cobra.Command {
 	f.BoolVar(&o.whole, "whole", false, "leave out a last line that has no end yet")
 	f.BoolVar(&o.prefixed, "length-prefixed", false, "each record follows its 4-byte big-endian length")
 	f.Var(&o.format, "format", "what the input is: records as they are, or what cat --format json prints")
+	f.StringVar(&o.typ, "type", "", "give each record this `TYPE`")
+	f.StringArrayVar(&o.headers, "header", nil, "give each record this header, as `NAME=VALUE`; may be repeated")
 	f.Var(&ack, "ack", "end when the records are on the disk, or in the bucket too")
 	f.Var(&skip, "skip", "pass over this many records at the beginning of the input")
 	f.BoolVarP(&follow, "follow", "f", false, "go on with what is written to the file, also when it is rotated")
@@ -146,6 +154,21 @@ type cutOptions struct {
 	timed     bool
 	prefixed  bool
 	format    oneOf
+	typ       string
+	headers   []string
+}
+
+// labels returns an entry with the type and the headers that each record is to get.
+func (o *cutOptions) labels() (aof.Entry, error) {
+	if o.format.value == "json" && (o.typ != "" || len(o.headers) > 0) {
+		const do = `leave out --type and --header, and give the lines "type" and "headers"`
+		return aof.Entry{}, usagef(do, "with --format json, each line has its own type and headers")
+	}
+	e, err := wire.ParseLabels(o.typ, o.headers)
+	if err != nil {
+		return e, usagef("for example: --type order.paid --header by=Ada", "%s", strings.TrimPrefix(plain(err), "invalid: "))
+	}
+	return e, nil
 }
 
 // check returns the format that the options describe; given says that there was a --delimiter.
@@ -298,6 +321,7 @@ type appender struct {
 	skip     uint64         // records at the beginning of the input that are still to be passed over
 	skips    uint64         // how many that were
 	expect   aof.Seq        // what the next record has to become; 0 is anything
+	labels   aof.Entry      // has the type and the headers of the flags
 	progress *progress
 	note     noter
 	args     []string // the command line

@@ -26,7 +26,12 @@ func (ap *appender) take(ctx context.Context, cutter records.Cutter) error {
 			ap.tally.passed(cutter.Taken(), ap.rest())
 			continue
 		}
-		if !ap.oneBatch && (len(ap.records) == maxBatchRecords || ap.bytes+len(record) > maxBatchBytes) {
+		entry := aof.Entry{Data: record, EventTime: cutter.EventTime(), Type: ap.labels.Type, Headers: ap.labels.Headers}
+		if own := cutter.Labels(); own.Type != "" || own.Headers != nil {
+			entry.Type, entry.Headers = own.Type, own.Headers
+		}
+		size := entry.Size()
+		if !ap.oneBatch && (len(ap.records) == maxBatchRecords || ap.bytes+size > maxBatchBytes) {
 			if err := ap.flush(ctx); err != nil {
 				return err
 			}
@@ -39,10 +44,9 @@ func (ap *appender) take(ctx context.Context, cutter records.Cutter) error {
 				return err
 			}
 		}
-		entry := aof.Entry{Data: record, EventTime: cutter.EventTime()}
 		ap.noteFuture(entry.EventTime)
 		ap.records, ap.ends = append(ap.records, entry), append(ap.ends, cutter.Taken())
-		ap.bytes += len(record)
+		ap.bytes += size
 	}
 }
 

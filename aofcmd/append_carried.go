@@ -58,7 +58,7 @@ func (a *app) carried(ctx context.Context, ap *appender, ins inputs, format reco
 }
 
 // entryBytes is what a gathered record takes beside its data.
-const entryBytes = 64
+const entryBytes = 96
 
 // holds counts what was read and is not appended, if that is much: a command that waits for input holds nothing. more
 // is about to be taken.

@@ -1,7 +1,6 @@
 package aofcmd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // Whoever makes an append a second time with --expect-next is refused, and mostly wants to know whether the input is there already. So it is
@@ -53,7 +53,7 @@ func (o *overlap) match(ctx context.Context, records []aof.Entry) error {
 				o.damaged = min(damage.Last, o.refused.Next-1)
 			} else if err != nil { // it has no more, or they cannot be read here
 				return o.refused
-			} else if !bytes.Equal(rec.Data, records[i].Data) || !rec.EventTime.Equal(records[i].EventTime) {
+			} else if !wire.Same(&rec, &records[i]) {
 				o.other = true
 				return o.refused
 			}

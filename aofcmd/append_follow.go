@@ -16,7 +16,10 @@ import (
 
 // checkFollowArgs refuses the flags and arguments that have no meaning with --follow.
 func checkFollowArgs(flags *pflag.FlagSet, args []string) (err error) {
-	for _, name := range []string{"delimiter", "null", "length-prefixed", "format", "event-time", "whole", "skip", "expect-next", "json"} {
+	for _, name := range []string{
+		"delimiter", "null", "length-prefixed", "format", "event-time", "whole", "skip", "expect-next", "json",
+		"type", "header",
+	} {
 		if flags.Changed(name) {
 			return usagef("leave it out", "--%s has no meaning with --follow, which appends lines as they are written", name)
 		}

@@ -1,7 +1,6 @@
 package aofcmd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/fsys"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // A kept record is recognised in its stream by its bytes and its event time. So a repeated command needs no count of
@@ -252,17 +252,18 @@ func (g *again) send(ctx context.Context, v *aof.View) error {
 			g.LeftOut++
 			continue
 		}
-		if takeEqual(t.got, rec.Data) {
+		if takeEqual(t.got, &rec.Record) {
 			g.Equal++
 			continue
 		}
-		if size += len(rec.Data); t != to || size > againBytes || len(batch) == againRecords {
+		entry := rec.Clone().Entry()
+		if size += entry.Size(); t != to || size > againBytes || len(batch) == againRecords {
 			if err := g.append(ctx, to, batch); err != nil {
 				return err
 			}
-			batch, to, size = nil, t, len(rec.Data)
+			batch, to, size = nil, t, entry.Size()
 		}
-		batch = append(batch, aof.Entry{Data: bytes.Clone(rec.Data), EventTime: rec.EventTime})
+		batch = append(batch, entry)
 	}
 	return g.append(ctx, to, batch)
 }
@@ -307,7 +308,7 @@ func (t *againTarget) search(ctx context.Context, batch []aof.Entry) (had int, e
 			return had, fmt.Errorf("look for the records that were appended before: %w", err)
 		}
 		t.searched = rec.Seq + 1
-		if rec.EventTime.Equal(batch[had].EventTime) && bytes.Equal(rec.Data, batch[had].Data) {
+		if wire.Same(&rec, &batch[had]) {
 			if had++; had == len(batch) {
 				break
 			}

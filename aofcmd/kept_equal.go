@@ -24,6 +24,12 @@ var errEqual = errors.New("the stream has equal records")
 
 type fingerprint = [sha256.Size]byte
 
+// fingerprintOf is of a record's type and data. Its headers may differ between two attempts, as its event time may.
+func fingerprintOf(r *aof.Record) fingerprint {
+	sum := sha256.Sum256(r.Data)
+	return sha256.Sum256(append(sum[:], r.Type...))
+}
+
 // learn notes the records that the stream has got between the takeover and the first attempt.
 func (t *againTarget) learn(ctx context.Context, s *aof.KeptStream) error {
 	t.got = map[fingerprint]int{}
@@ -38,18 +44,18 @@ func (t *againTarget) learn(ctx context.Context, s *aof.KeptStream) error {
 			} else if err != nil {
 				return fmt.Errorf("look for records that their writers have sent again: %w", err)
 			}
-			t.got[sha256.Sum256(rec.Data)]++
+			t.got[fingerprintOf(&rec)]++
 		}
 	}
 	return nil
 }
 
 // takeEqual reports whether got has such a record, and takes it out: each stands for one kept record.
-func takeEqual(got map[fingerprint]int, data []byte) bool {
+func takeEqual(got map[fingerprint]int, r *aof.Record) bool {
 	if len(got) == 0 {
 		return false
 	}
-	sum := sha256.Sum256(data)
+	sum := fingerprintOf(r)
 	if got[sum] == 0 {
 		return false
 	}
@@ -76,7 +82,7 @@ func (g *again) decide(ctx context.Context, v *aof.View, state *againState) erro
 		if err != nil {
 			return err
 		}
-		if takeEqual(got[rec.Stream], rec.Data) {
+		if takeEqual(got[rec.Stream], &rec.Record) {
 			equal, stream = equal+1, cmp.Or(stream, rec.Stream)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 // roomWait is how long an append waits for room.
 const roomWait = 2 * time.Second
 
-var appendParams = []string{"split", "create", "ack", "expect_next", "repeat", "event_time", "wait"}
+var appendParams = []string{"split", "create", "ack", "expect_next", "repeat", "event_time", "wait", "type", "header"}
 
 // append appends the records in the body as one batch.
 func (c *call) append() error {
@@ -66,6 +66,9 @@ func (s *stored) fromBody(c *call, ask *appendAsk) error {
 	entries := cut.entries
 	if len(entries) == 0 {
 		return problem("invalid", "the body holds no records")
+	}
+	if err := cut.label(&ask.labels, c.h.store.Options().MaxBatch); err != nil {
+		return err
 	}
 	if ask.timed {
 		readEventTimes(entries, c.began)
@@ -175,7 +178,7 @@ func (c *call) repeated(st *aof.Stream, batch *aof.Batch, other *aof.MismatchErr
 		if err != nil {
 			return err
 		}
-		if string(rec.Data) != string(e.Data) || !rec.EventTime.Equal(e.EventTime) {
+		if !wire.Same(&rec, e) {
 			return other
 		}
 	}
@@ -219,6 +222,7 @@ type appendAsk struct {
 	wait                  time.Duration // for the bucket
 	expect                aof.Seq
 	cut                   func(*records) error
+	labels                aof.Entry // has the type and the headers of the parameters
 }
 
 func (c *call) askAppend() (ask appendAsk, err error) {
@@ -226,6 +230,12 @@ func (c *call) askAppend() (ask appendAsk, err error) {
 		return ask, problem("invalid", "the server cannot keep an Idempotency-Key. A single writer can send records again without doubling them: with ?expect_next=SEQ&repeat=true")
 	}
 	if ask.cut, err = c.cutter(); err != nil || len(c.query) == 0 {
+		return ask, err
+	}
+	if len(c.query["type"]) > 1 {
+		return ask, problem("invalid", "a record has one type, and type is given %d times", len(c.query["type"]))
+	}
+	if ask.labels, err = wire.ParseLabels(c.query.Get("type"), c.query["header"]); err != nil {
 		return ask, err
 	}
 	if ask.create, err = c.flag("create"); err != nil {

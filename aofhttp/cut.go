@@ -26,6 +26,7 @@ type records struct {
 	body    *buffer
 	most    int // a batch has no more
 	entries []aof.Entry
+	owed    int64 // memory of types and headers that is not held yet
 }
 
 // leastRecord is what a record takes in a batch at least: its header.
@@ -44,7 +45,59 @@ func (rs *records) add(e aof.Entry) error {
 		}
 	}
 	rs.entries = append(rs.entries, e)
-	return nil
+	if e.Type == "" && len(e.Headers) == 0 {
+		return nil
+	}
+	// The entry has a copy of its texts, and the store makes another one. A list of headers grows by doubling.
+	return rs.owe(2*int64(e.Size()-len(e.Data)) + int64(cap(e.Headers))*headerBytes + storedBytes)
+}
+
+// label gives each record the type and the headers of an entry. A short body can so become a long batch, of which
+// there are at most maxBatch bytes.
+func (rs *records) label(with *aof.Entry, maxBatch int64) error {
+	each := int64(with.Size())
+	if each == 0 {
+		return nil
+	}
+	n := int64(len(rs.entries))
+	if n*each > maxBatch {
+		return limited(maxBatch, "type and headers of %d records take %d bytes, and a batch has at most %d: "+
+			"send them in several. Nothing was appended", n, n*each, maxBatch)
+	}
+	for i := range rs.entries {
+		e := &rs.entries[i]
+		if e.Type != "" || len(e.Headers) > 0 {
+			return problem("invalid", "record %d has a type or headers of its own, so leave out the parameters "+
+				"type and header. Nothing was appended", i+1)
+		}
+		e.Type, e.Headers = with.Type, with.Headers
+	}
+	return rs.owe(n * (each + storedBytes))
+}
+
+// headerBytes is what a header takes beside its texts. storedBytes is what the store takes for the attributes of a
+// record beside their texts, while it accepts the batch.
+const (
+	headerBytes = int64(unsafe.Sizeof(aof.Header{}))
+	storedBytes = 48
+)
+
+// owe holds memory in steps, because all requests share one lock for that.
+func (rs *records) owe(bytes int64) error {
+	if rs.owed += bytes; rs.owed < leastBuffer {
+		return nil
+	}
+	bytes, rs.owed = rs.owed, 0
+	return rs.body.in.Hold(bytes)
+}
+
+// badRecord refuses a part of a body.
+func badRecord(err error, format string, number int) *Problem {
+	kind := "invalid"
+	if errors.Is(err, aof.ErrTooLarge) {
+		kind = "too-large"
+	}
+	return problem(kind, format+" is not as it should be, and nothing was appended: %v", number, err)
 }
 
 // grow makes room for more records. The entries of very short ones take many times as much as their data, so they count too.
@@ -200,7 +253,7 @@ func cutJSON(rs *records) error {
 	for dec.More() {
 		e, err := wire.DecodeRecord(dec, nil)
 		if err != nil {
-			return problem("invalid", "record %d is not as it should be, and nothing was appended: %v", len(rs.entries)+1, err)
+			return badRecord(err, "record %d", len(rs.entries)+1)
 		}
 		if err := rs.add(e); err != nil {
 			return err

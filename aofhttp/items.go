@@ -3,13 +3,12 @@ package aofhttp
 import (
 	"encoding/binary"
 
-	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/wire"
 )
 
-// cutItems makes records of items: of data, with an event time before those that have one.
+// cutItems makes records of items: of data, with an event time, a type and headers before those that have them.
 func cutItems(rs *records) error {
-	var next aof.Entry
+	var before wire.Before
 	for body, at := rs.body.data, 0; at < len(body); {
 		if len(body)-at < wire.ItemHeadBytes {
 			return problem("invalid", "the body ends in the middle of an item, at byte %d; nothing was appended", at)
@@ -19,16 +18,13 @@ func cutItems(rs *records) error {
 			return problem("invalid", "the item at byte %d would have %d bytes, and the body has %d more; nothing was appended", at, length, len(body)-at-wire.ItemHeadBytes)
 		}
 		content := body[at+wire.ItemHeadBytes:][:length]
-		var err error
+		taken, err := before.Take(kind, content)
 		switch {
-		case kind == wire.ItemTime && next.EventTime.IsZero():
-			if next.EventTime, err = wire.ParseItemTime(content); err != nil {
-				return problem("invalid", "the item at byte %d is not as it should be, and nothing was appended: %v", at, err)
-			}
+		case err != nil:
+			return badRecord(err, "the item at byte %d", at)
+		case taken:
 		case kind == wire.ItemData:
-			next.Data = content
-			err = rs.add(next)
-			next = aof.Entry{}
+			err = rs.add(before.Entry(content))
 		default:
 			return problem("invalid", "there is an item %q at byte %d, where the data of a record should be; nothing was appended", kind, at)
 		}
@@ -37,8 +33,8 @@ func cutItems(rs *records) error {
 		}
 		at += wire.ItemHeadBytes + int(length)
 	}
-	if !next.EventTime.IsZero() {
-		return problem("invalid", "the body ends with an event time, and without its record; nothing was appended")
+	if before.Waits() {
+		return problem("invalid", "the body ends before the data of its last record; nothing was appended")
 	}
 	return nil
 }

@@ -132,6 +132,20 @@ func (f *flow) add(rec *aof.Record, behind spot) (more bool, err error) {
 	if large {
 		length = besides
 	}
+	labels := wire.MostLabels(rec)
+	if labels > chunkBytes/2 { // the buffer grows for this one record
+		if err := f.c.answers.Hold(int64(labels)); err != nil {
+			return false, err
+		}
+		defer func() {
+			if len(f.data) == 0 {
+				f.data = nil
+			}
+			f.c.answers.give(int64(labels))
+		}()
+		length = max(length, f.gathers()) // so it is sent at once
+	}
+	length += labels
 	sends := large || len(f.data)+2*length > f.gathers() // another record of that length would not fit
 	if sends {
 		if err := f.c.due(); err != nil {

@@ -141,6 +141,9 @@ var params = map[string][2]string{
 	"GET /v1/records limit":                  {"string", "how many at most, or all"},
 	"GET /v1/records contains":               {"string", "only records with this text in them"},
 	"GET /v1/streams/{stream}/records limit": {"string", "how many at most, or all"},
+
+	"POST /v1/streams/{stream}/records type": {"string", "the type of each record"},
+	"header":                                 {"array", "a header of each record, as NAME=VALUE"},
 }
 
 // openAPI answers with the description of the API.
@@ -222,6 +225,8 @@ func (rt *route) parameters() (all []object) {
 		schema := object{"type": p[0]}
 		if p[0] == "integer" {
 			schema = integer()
+		} else if p[0] == "array" { // the parameter is repeated
+			schema["items"] = object{"type": "string"}
 		}
 		all = append(all, object{"name": name, "in": "query", "description": p[1], "schema": schema})
 	}

@@ -30,7 +30,8 @@ func (h *Handler) crosses(c *call) (asked bool) {
 		return false
 	}
 	head.Set("Access-Control-Allow-Origin", origin)
-	head.Set("Access-Control-Expose-Headers", "Aof-First, Aof-Durable, Aof-Next, Aof-Cursor, Aof-First-Seq, Aof-Time, Aof-Event-Time, Aof-Repeated, Aof-Searched, Retry-After")
+	head.Set("Access-Control-Expose-Headers", "Aof-First, Aof-Durable, Aof-Next, Aof-Cursor, Aof-First-Seq, Aof-Time, "+
+		"Aof-Event-Time, Aof-Type, Aof-Headers, Aof-Headers-Omitted, Aof-Repeated, Aof-Searched, Retry-After")
 	if c.r.Method != http.MethodOptions || c.r.Header.Get("Access-Control-Request-Method") == "" {
 		return false
 	}

@@ -52,10 +52,11 @@ func (p *printer) leave() {
 	}
 }
 
-// besides is how much of a record is written at most beside its data and the name of its stream, and behind the last one.
+// besides is how much of a record is written at most beside its data, its type and headers and the name of its
+// stream, and behind the last one.
 const besides = 512
 
-// length is how much print writes of a record at most.
+// length is how much print writes of a record at most, without its type and headers.
 func (p *printer) length(r *aof.Record) int {
 	if p.form == formRecords || p.form == formItems {
 		return besides + len(r.Data)

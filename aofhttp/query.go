@@ -24,13 +24,16 @@ func (c *call) parseQuery() error {
 			return problem("invalid", "there is no parameter %.40q here, nor any other", name)
 		case !slices.Contains(c.route.params, name):
 			return problem("invalid", "there is no parameter %.40q here: there are %s", name, strings.Join(c.route.params, ", "))
-		case len(values) > 1:
+		case len(values) > 1 && !repeats(name):
 			return problem("invalid", "the parameter %s is given %d times", name, len(values))
 		}
 	}
 	c.query = query
 	return nil
 }
+
+// repeats reports whether a parameter may be given several times.
+func repeats(name string) bool { return name == "type" || name == "header" }
 
 // flag is a parameter that is true or false; without a value it is true.
 func (c *call) flag(name string) (bool, error) {

@@ -159,7 +159,7 @@ func (c *call) fillPage(from shelf, ask *readAsk, p *printer) (spot, error) {
 		if large {
 			length = besides
 		}
-		need := len(p.data) + length + aof.MaxStreamName*wire.MostEscaped
+		need := len(p.data) + length + wire.MostLabels(&rec) + aof.MaxStreamName*wire.MostEscaped
 		if p.records > 0 && need > cap(p.data) && p.in.isScarce() {
 			return behind, nil
 		}
@@ -290,6 +290,7 @@ func (c *call) record() error {
 	if !rec.EventTime.IsZero() {
 		h.Set("Aof-Event-Time", rec.EventTime.UTC().Format(time.RFC3339Nano))
 	}
+	setLabels(h, &rec)
 	h.Set("Aof-Cursor", r.Cursor().String())
 	h.Set("Content-Disposition", "attachment")
 	return c.send(http.StatusOK, "application/octet-stream", rec.Data)

@@ -14,10 +14,11 @@ type jsonCutter struct {
 	lines     textCutter
 	limit     int64 // bytes of the longest record
 	eventTime time.Time
+	labels    wire.Labels
 }
 
 func newJSONCutter(limit int64) *jsonCutter {
-	const otherFields = 1 << 10 // bytes of a line that are not the data
+	const otherFields = 1 << 10 // bytes of a line that do not count against the limit
 	lines := textCutter{delimiter: []byte{'\n'}, limit: limit*wire.MostEscaped + otherFields}
 	return &jsonCutter{lines: lines, limit: limit}
 }
@@ -27,6 +28,7 @@ func (c *jsonCutter) End()                 { c.lines.End() }
 func (c *jsonCutter) EventTime() time.Time { return c.eventTime }
 func (c *jsonCutter) Taken() int64         { return c.lines.Taken() }
 func (c *jsonCutter) Holds() int           { return c.lines.Holds() }
+func (c *jsonCutter) Labels() wire.Labels  { return c.labels }
 
 func (c *jsonCutter) Next() (record []byte, ok bool, err error) {
 	for {
@@ -56,10 +58,10 @@ func (c *jsonCutter) Next() (record []byte, ok bool, err error) {
 				text: fmt.Sprintf("is no record as `aof cat --format json` prints it: %v", err), Advice: "mend that line",
 				Unit: Line, number: number, Foreign: errors.As(err, new(wire.ForeignError)),
 			}
-		case int64(len(e.Data)) > c.limit:
+		case int64(e.Size()) > c.limit:
 			return nil, false, tooLong(Line, number, c.limit)
 		}
-		c.eventTime = e.EventTime
+		c.eventTime, c.labels = e.EventTime, wire.Labels{Type: e.Type, Headers: e.Headers}
 		return e.Data, true, nil
 	}
 }

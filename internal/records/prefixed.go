@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof/internal/human"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // PrefixBytes is the size of the length before a record in the format Prefixed. The length is big-endian. It does not
@@ -76,3 +77,5 @@ func (c *prefixedCutter) incomplete(part string, missing int) error {
 		Advice: "get the rest of the input",
 	}
 }
+
+func (*prefixedCutter) Labels() wire.Labels { return wire.Labels{} }

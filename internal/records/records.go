@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof/internal/human"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // Kind is the way in which an input separates its records.
@@ -53,6 +54,8 @@ type Cutter interface {
 	Next() (record []byte, ok bool, err error)
 	// EventTime is the event time of the record that Next returned last, or zero.
 	EventTime() time.Time
+	// Labels are the type and the headers of the record that Next returned last. Only JSON has any.
+	Labels() wire.Labels
 	// Taken is the offset in the input after the record that Next returned last.
 	Taken() int64
 	// Holds is the memory that the unfinished record takes, in bytes.

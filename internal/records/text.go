@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/aof2/aof/internal/logfile"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // textCutter cuts at a delimiter.
@@ -107,3 +108,5 @@ func ParseDelimiter(text string) (delimiter []byte, ok bool) {
 	}
 	return delimiter, len(delimiter) > 0
 }
+
+func (*textCutter) Labels() wire.Labels { return wire.Labels{} }

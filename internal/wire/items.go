@@ -3,6 +3,8 @@ package wire
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"math"
 	"time"
 
 	"github.com/aof2/aof"
@@ -15,6 +17,8 @@ const TypeItems = "application/vnd.aof.items"
 // Kinds of items. Whoever reads an answer passes over those that it does not know.
 const (
 	ItemTime    = 't' // the event time of the record that follows: seconds since 1970, 8 bytes, and nanoseconds, 4 bytes
+	ItemType    = 'y' // the type of the record that follows
+	ItemHeader  = 'h' // a header of the record that follows: the length of its name, 1 byte; the name; the value
 	ItemData    = 'd' // a record to append
 	ItemRecord  = 'r' // a record of an answer: RecordHead, then its data
 	ItemStream  = 's' // the stream of the record that follows, in an answer with several: its place, the stream in its cursor, its id, 8 bytes each; then the name
@@ -68,7 +72,7 @@ func AppendItemRecord(dst []byte, r *aof.Record, behind aof.Cursor) []byte {
 
 // AppendItemRecordHead is AppendItemRecord without the data, which has to follow.
 func AppendItemRecordHead(dst []byte, r *aof.Record, behind aof.Cursor) []byte {
-	dst = AppendItemTime(dst, r.EventTime)
+	dst = appendItemLabels(AppendItemTime(dst, r.EventTime), r.Type, r.Headers)
 	dst = AppendItemHead(dst, ItemRecord, RecordHeadBytes+len(r.Data))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Seq))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Time.UnixMilli()))
@@ -105,4 +109,90 @@ func ParseItemRecord(b []byte, r *aof.Record, behind *aof.Cursor) error {
 	behind.Seq, behind.Epoch, behind.Digest = r.Seq, binary.BigEndian.Uint64(b[16:]), binary.BigEndian.Uint64(b[24:])
 	r.Data = b[RecordHeadBytes:]
 	return nil
+}
+
+// AppendItemEntry appends a record to append, with all that it has beside its data. It must have passed its Check.
+func AppendItemEntry(dst []byte, e *aof.Entry) []byte {
+	return AppendItem(appendItemLabels(AppendItemTime(dst, e.EventTime), e.Type, e.Headers), ItemData, e.Data)
+}
+
+// ItemEntryBytes is how many bytes AppendItemEntry appends at most.
+func ItemEntryBytes(e *aof.Entry) int {
+	return (3+len(e.Headers))*ItemHeadBytes + ItemTimeBytes + e.Size()
+}
+
+func appendItemLabels(dst []byte, typ string, headers []aof.Header) []byte {
+	if typ != "" {
+		dst = append(AppendItemHead(dst, ItemType, len(typ)), typ...)
+	}
+	for _, h := range headers {
+		dst = append(AppendItemHead(dst, ItemHeader, 1+len(h.Name)+len(h.Value)), byte(len(h.Name)))
+		dst = append(append(dst, h.Name...), h.Value...)
+	}
+	return dst
+}
+
+// Before gathers the items that stand before a record and belong to it. The zero value has none.
+type Before struct {
+	time     time.Time
+	typ      string
+	headers  []aof.Header
+	bytes    int    // of the headers
+	some     bool   // an item was taken
+	lastType string // the records of one type in a row share this string
+}
+
+// Take copies an item if it belongs to the record that follows. For an item of another kind it returns false.
+func (b *Before) Take(kind byte, content []byte) (taken bool, err error) {
+	switch kind {
+	case ItemTime:
+		if !b.time.IsZero() {
+			return true, errors.New("it is the second event time of one record")
+		}
+		b.time, err = ParseItemTime(content)
+	case ItemType:
+		if b.typ != "" || len(content) == 0 || len(content) > aof.MaxType {
+			return true, fmt.Errorf("a record has one type, of 1 to %d bytes", aof.MaxType)
+		}
+		if string(content) != b.lastType {
+			b.lastType = string(content)
+		}
+		b.typ = b.lastType
+	case ItemHeader:
+		if len(content) == 0 || int(content[0]) >= len(content) {
+			return true, errors.New("it is too short for the name of its header")
+		}
+		if b.bytes += ItemHeadBytes + len(content); b.bytes > 2*math.MaxUint16 { // no format holds as much
+			return true, fmt.Errorf("%w: the headers of a record have at most %d bytes", aof.ErrTooLarge, aof.MaxHeaderBytes)
+		}
+		text := string(content[1:])
+		b.headers = append(b.headers, aof.Header{Name: text[:content[0]], Value: text[content[0]:]})
+	default:
+		return false, nil
+	}
+	b.some = true
+	return true, err
+}
+
+// Waits reports whether items were taken whose record has not come.
+func (b *Before) Waits() bool { return b.some }
+
+// Entry returns the entry of an ItemData with the items before it, and begins anew. The entry is not checked.
+func (b *Before) Entry(data []byte) aof.Entry {
+	e := aof.Entry{Data: data, EventTime: b.time, Type: b.typ, Headers: b.headers}
+	b.Reset()
+	return e
+}
+
+// Fill gives the record of an ItemRecord the items before it, and begins anew.
+func (b *Before) Fill(r *aof.Record) {
+	r.EventTime, r.Type, r.Headers = b.time, b.typ, b.headers
+	b.Reset()
+}
+
+// Reset forgets the items that were taken.
+func (b *Before) Reset() {
+	if b.some {
+		*b = Before{lastType: b.lastType}
+	}
 }

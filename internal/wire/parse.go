@@ -75,6 +75,10 @@ func DecodeRecord(dec *json.Decoder, more func(name json.Token) (known bool, err
 			err = dec.Decode(&e.Data)
 		case "event_time":
 			e.EventTime, err = decodeTime(dec)
+		case "type":
+			err = dec.Decode(&e.Type)
+		case "headers":
+			e.Headers, err = decodeHeaders(dec)
 		default:
 			if known = more != nil; known {
 				known, err = more(name)
@@ -90,10 +94,44 @@ func DecodeRecord(dec *json.Decoder, more func(name json.Token) (known bool, err
 	if _, err := dec.Token(); err != nil {
 		return e, noJSON(err)
 	}
-	if seen["data"] == seen["data_base64"] || e.Data == nil {
-		return e, errors.New("it has to have either data or data_base64")
+	const either = "it has to have either data or data_base64"
+	switch {
+	case !seen["data"] && !seen["data_base64"] && (seen["type"] || seen["headers"]): // many programs' JSON has these
+		return e, ForeignError(either)
+	case seen["data"] == seen["data_base64"] || e.Data == nil:
+		return e, errors.New(either)
 	}
-	return e, nil
+	return e, e.Check()
+}
+
+// decodeHeaders reads an object of texts, in its order. null is no headers.
+func decodeHeaders(dec *json.Decoder) (headers []aof.Header, err error) {
+	open, err := dec.Token()
+	if err != nil || open == nil {
+		return nil, err
+	}
+	if open != json.Delim('{') {
+		return nil, errors.New(`its headers are no object such as {"by":"Ada"}`)
+	}
+	for dec.More() {
+		if len(headers) == aof.MaxHeaders {
+			return nil, fmt.Errorf("%w: a record has at most %d headers", aof.ErrTooLarge, aof.MaxHeaders)
+		}
+		key, err := dec.Token()
+		if err != nil {
+			return nil, err
+		}
+		name, _ := key.(string) // the decoder refuses another key
+		var value *string
+		if err := dec.Decode(&value); err != nil {
+			return nil, err
+		} else if value == nil {
+			return nil, fmt.Errorf("its header %.40q has null where a text should stand", name)
+		}
+		headers = append(headers, aof.Header{Name: name, Value: *value})
+	}
+	_, err = dec.Token()
+	return headers, err
 }
 
 // ForeignError says that a line was never meant to be a record in JSON, but is perhaps the data of one.
@@ -182,4 +220,23 @@ func escaped(digits []byte) rune {
 		return 0
 	}
 	return rune(n)
+}
+
+// Labels are the type and the headers of a record, for a package that does not import package aof.
+type Labels struct {
+	Type    string
+	Headers []aof.Header
+}
+
+// ParseLabels returns a checked entry without data that has a type, and headers that are given as NAME=VALUE.
+func ParseLabels(typ string, headers []string) (aof.Entry, error) {
+	e := aof.Entry{Type: typ}
+	for _, h := range headers {
+		name, value, whole := strings.Cut(h, "=")
+		if !whole {
+			return e, fmt.Errorf("%w: a header is NAME=VALUE, not %.40q", aof.ErrInvalid, h)
+		}
+		e.Headers = append(e.Headers, aof.Header{Name: name, Value: value})
+	}
+	return e, e.Check()
 }

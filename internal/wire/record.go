@@ -20,9 +20,13 @@ type Record struct {
 	Seq       aof.Seq `json:"seq"`
 	Time      string  `json:"time"`
 	EventTime string  `json:"event_time,omitempty"` // when the appender gave one
-	Data      *string `json:"data,omitempty"`
-	Base64    []byte  `json:"data_base64,omitempty"` // when the data is not valid UTF-8
-	Cursor    string  `json:"cursor,omitempty"`      // behind the record, when it was asked for
+
+	Type    string            `json:"type,omitempty"`
+	Headers map[string]string `json:"headers,omitempty"` // written in the order of the record
+
+	Data   *string `json:"data,omitempty"`
+	Base64 []byte  `json:"data_base64,omitempty"` // when the data is not valid UTF-8
+	Cursor string  `json:"cursor,omitempty"`      // behind the record, when it was asked for
 }
 
 // AppendRecord appends the record as a Record and the end of the line. An empty cursor is left out. It allocates nothing that dst
@@ -43,6 +47,7 @@ func AppendRecord(dst []byte, stream uint32, r *aof.Record, cursor string) []byt
 		dst = r.EventTime.UTC().AppendFormat(dst, time.RFC3339Nano)
 		dst = append(dst, '"')
 	}
+	dst = AppendLabels(dst, r.Type, r.Headers)
 	if utf8.Valid(r.Data) {
 		dst = append(dst, `,"data":`...)
 		dst = appendText(dst, r.Data)
@@ -57,6 +62,31 @@ func AppendRecord(dst []byte, stream uint32, r *aof.Record, cursor string) []byt
 		dst = append(dst, '"')
 	}
 	return append(dst, '}', '\n')
+}
+
+// AppendLabels appends the fields "type" and "headers" to an object, each behind a comma, unless it is empty.
+func AppendLabels(dst []byte, typ string, headers []aof.Header) []byte {
+	if typ != "" {
+		dst = appendText(append(dst, `,"type":`...), typ)
+	}
+	if len(headers) == 0 {
+		return dst
+	}
+	dst = append(dst, `,"headers":{`...)
+	for _, h := range headers {
+		dst = append(appendText(append(appendText(dst, h.Name), ':'), h.Value), ',')
+	}
+	dst[len(dst)-1] = '}'
+	return dst
+}
+
+// MostLabels is how many bytes the type and the headers of a record take at most, in JSON or as items.
+func MostLabels(r *aof.Record) int {
+	n := len(r.Type)
+	for _, h := range r.Headers {
+		n += len(h.Name) + len(h.Value) + 1
+	}
+	return n*MostEscaped + min(n, 1)*len(`,"type":"","headers":{}`)
 }
 
 // AppendNamed is AppendRecord for a record among those of other streams.
@@ -178,3 +208,9 @@ var escapes = func() (letters [256]byte) {
 	letters['\b'], letters['\t'], letters['\n'], letters['\f'], letters['\r'] = 'b', 't', 'n', 'f', 'r'
 	return letters
 }()
+
+// Same reports whether the record is the one that an append of the entry makes.
+func Same(r *aof.Record, e *aof.Entry) bool {
+	return bytes.Equal(r.Data, e.Data) && r.EventTime.Equal(e.EventTime) && r.Type == e.Type &&
+		slices.Equal(r.Headers, e.Headers)
+}
