@@ -25,6 +25,10 @@ type Part struct {
 	Stream  string
 	Records []Entry        // at least one
 	Options *StreamOptions // they apply only if this part creates the stream
+
+	// MustExist makes the part create no stream. If there is none, the commit is refused with ErrNotFound, whether its
+	// conditions hold or not.
+	MustExist bool
 }
 
 // Receipt says where the records of a Commit are.
@@ -203,6 +207,9 @@ func (m *committing) Find(c *catalog.Catalog) ([]catalog.Created, error) {
 		if state, ok := c.ByName(p.Stream); ok {
 			m.Parts[i].Lane, m.createdMs[i] = j.Lane(state.Ordinal), state.CreatedMs
 			continue
+		}
+		if p.MustExist {
+			return nil, fmt.Errorf("%w: stream %q (part %d of the commit)", ErrNotFound, p.Stream, i+1)
 		}
 		if made == nil {
 			made = map[string]*Stream{}

@@ -243,3 +243,15 @@ func TestACommitOfAThousandPartsTakesOneSync(t *testing.T) {
 		}
 	})
 }
+
+func TestAPartThatMustExistCreatesNoStream(t *testing.T) {
+	s := aoftest.Memory(t, nil)
+	old := part("old", "x")
+	old.MustExist = true
+	_, err := s.Commit(kit.Ctx, of(part("new", "x"), old))
+	if kit.Expect(t, "without the stream", err, aof.ErrNotFound); len(s.StreamNames("")) > 0 {
+		t.Errorf("a refused commit has made %q", s.StreamNames(""))
+	}
+	commit(t, s, part("old", "x"))
+	commit(t, s, part("new", "x"), old)
+}
