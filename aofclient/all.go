@@ -164,7 +164,7 @@ func recordsOfAll(b []byte, store uint64) (all []aof.StreamRecord, err error) {
 		case wire.ItemEnd:
 			return all, nil
 		default:
-			_, err = before.Take(kind, content)
+			err = before.TakeOfAnswer(kind, content)
 		}
 		if err != nil {
 			return nil, err

@@ -269,7 +269,7 @@ func (r *Reader) take(rec *aof.Record) error {
 				return err
 			}
 		default:
-			if _, err := r.before.Take(kind, content); err != nil {
+			if err := r.before.TakeOfAnswer(kind, content); err != nil {
 				return r.broken(err)
 			}
 		}

@@ -78,8 +78,10 @@ With --format json each line is one of
   {"seq":2,"time":"2006-01-02T15:04:05.000Z","data_base64":"/w=="}
 If the program that appended the record gave it a time of its own, that follows time as
 "event_time":"2006-01-02T15:04:05.000000007Z", and so do its "type":"paid" and its
-"headers":{"by":"Ada"}. With --cursor, the line ends with the
-cursor after this record, "cursor":"3e1f5a9c07d2b846-1-100-9d3b0f5e6a17c284-1b76a748".
+"headers":{"by":"Ada"}. A record of a commit of several has the place of the commit's first
+record, and its own index, "commit":{"place":7,"index":0,"records":2}. With --cursor, the line
+ends with the cursor after this record,
+"cursor":"3e1f5a9c07d2b846-1-100-9d3b0f5e6a17c284-1b76a748".
 With --file, it begins with the number of the stream, "stream":3, and where several
 streams are printed with name and number, "name":"orders","stream":3. A stream that is
 deleted and made again has another number.

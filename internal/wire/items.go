@@ -19,6 +19,7 @@ const (
 	ItemTime    = 't' // the event time of the record that follows: seconds since 1970, 8 bytes, and nanoseconds, 4 bytes
 	ItemType    = 'y' // the type of the record that follows
 	ItemHeader  = 'h' // a header of the record that follows: the length of its name, 1 byte; the name; the value
+	ItemCommit  = 'm' // in an answer, the aof.CommitRef of the record that follows: place, index, records, 8 bytes each
 	ItemData    = 'd' // a record to append
 	ItemRecord  = 'r' // a record of an answer: RecordHead, then its data
 	ItemStream  = 's' // the stream of the record that follows, in an answer with several: its place, the stream in its cursor, its id, 8 bytes each; then the name
@@ -32,6 +33,7 @@ const (
 const (
 	ItemHeadBytes   = 5
 	ItemTimeBytes   = 12
+	ItemCommitBytes = 24
 	RecordHeadBytes = 32
 	StreamHeadBytes = 24
 )
@@ -73,6 +75,10 @@ func AppendItemRecord(dst []byte, r *aof.Record, behind aof.Cursor) []byte {
 // AppendItemRecordHead is AppendItemRecord without the data, which has to follow.
 func AppendItemRecordHead(dst []byte, r *aof.Record, behind aof.Cursor) []byte {
 	dst = appendItemLabels(AppendItemTime(dst, r.EventTime), r.Type, r.Headers)
+	if c := &r.Commit; c.Records != 0 {
+		dst = binary.BigEndian.AppendUint64(AppendItemHead(dst, ItemCommit, ItemCommitBytes), c.Place)
+		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(c.Index)), uint64(c.Records))
+	}
 	dst = AppendItemHead(dst, ItemRecord, RecordHeadBytes+len(r.Data))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Seq))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Time.UnixMilli()))
@@ -137,6 +143,7 @@ type Before struct {
 	time     time.Time
 	typ      string
 	headers  []aof.Header
+	commit   aof.CommitRef
 	bytes    int    // of the headers
 	some     bool   // an item was taken
 	lastType string // the records of one type in a row share this string
@@ -174,6 +181,24 @@ func (b *Before) Take(kind byte, content []byte) (taken bool, err error) {
 	return true, err
 }
 
+// TakeOfAnswer is Take for an item of an answer, which may also be an ItemCommit, or of a kind that is not known.
+func (b *Before) TakeOfAnswer(kind byte, content []byte) error {
+	if kind != ItemCommit {
+		_, err := b.Take(kind, content)
+		return err
+	}
+	if len(content) != ItemCommitBytes {
+		return errors.New("it names no commit")
+	}
+	index, records := binary.BigEndian.Uint64(content[8:]), binary.BigEndian.Uint64(content[16:])
+	if index >= records || records > math.MaxInt32 {
+		return fmt.Errorf("it names record %d of a commit of %d", index, records)
+	}
+	b.commit = aof.CommitRef{Place: binary.BigEndian.Uint64(content), Index: int(index), Records: int(records)}
+	b.some = true
+	return nil
+}
+
 // Waits reports whether items were taken whose record has not come.
 func (b *Before) Waits() bool { return b.some }
 
@@ -186,7 +211,7 @@ func (b *Before) Entry(data []byte) aof.Entry {
 
 // Fill gives the record of an ItemRecord the items before it, and begins anew.
 func (b *Before) Fill(r *aof.Record) {
-	r.EventTime, r.Type, r.Headers = b.time, b.typ, b.headers
+	r.EventTime, r.Type, r.Headers, r.Commit = b.time, b.typ, b.headers, b.commit
 	b.Reset()
 }
 

@@ -29,7 +29,7 @@ func ParseRecord(line []byte) (e aof.Entry, err error) {
 		switch name {
 		case "time":
 			stored, err = decodeTime(dec)
-		case "name", "stream", "seq", "cursor":
+		case "name", "stream", "seq", "cursor", "commit":
 			err = dec.Decode(new(json.RawMessage))
 		default:
 			return false, nil

@@ -23,10 +23,18 @@ type Record struct {
 
 	Type    string            `json:"type,omitempty"`
 	Headers map[string]string `json:"headers,omitempty"` // written in the order of the record
+	Commit  *RecordCommit     `json:"commit,omitempty"`
 
 	Data   *string `json:"data,omitempty"`
 	Base64 []byte  `json:"data_base64,omitempty"` // when the data is not valid UTF-8
 	Cursor string  `json:"cursor,omitempty"`      // behind the record, when it was asked for
+}
+
+// RecordCommit is an aof.CommitRef.
+type RecordCommit struct {
+	Place   uint64 `json:"place"`
+	Index   int    `json:"index"`
+	Records int    `json:"records"`
 }
 
 // AppendRecord appends the record as a Record and the end of the line. An empty cursor is left out. It allocates nothing that dst
@@ -48,6 +56,11 @@ func AppendRecord(dst []byte, stream uint32, r *aof.Record, cursor string) []byt
 		dst = append(dst, '"')
 	}
 	dst = AppendLabels(dst, r.Type, r.Headers)
+	if c := &r.Commit; c.Records != 0 {
+		dst = strconv.AppendUint(append(dst, `,"commit":{"place":`...), c.Place, 10)
+		dst = strconv.AppendInt(append(dst, `,"index":`...), int64(c.Index), 10)
+		dst = append(strconv.AppendInt(append(dst, `,"records":`...), int64(c.Records), 10), '}')
+	}
 	if utf8.Valid(r.Data) {
 		dst = append(dst, `,"data":`...)
 		dst = appendText(dst, r.Data)
@@ -80,13 +93,14 @@ func AppendLabels(dst []byte, typ string, headers []aof.Header) []byte {
 	return dst
 }
 
-// MostLabels is how many bytes the type and the headers of a record take at most, in JSON or as items.
+// MostLabels is how many bytes the type, the headers and the commit of a record take at most, in JSON or as items.
 func MostLabels(r *aof.Record) int {
 	n := len(r.Type)
 	for _, h := range r.Headers {
 		n += len(h.Name) + len(h.Value) + 1
 	}
-	return n*MostEscaped + min(n, 1)*len(`,"type":"","headers":{}`)
+	const commit = len(`,"commit":{"place":,"index":,"records":}`) + 3*20
+	return n*MostEscaped + min(n, 1)*len(`,"type":"","headers":{}`) + min(r.Commit.Records, 1)*commit
 }
 
 // AppendNamed is AppendRecord for a record among those of other streams.
