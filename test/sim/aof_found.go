@@ -48,7 +48,7 @@ func (AOF) Branches() []string {
 		"event: poisoned", "event: recovered", "event: failed", "event: read-only", "event: damage", "event: clock",
 		"append: as expected", "append: another next record", "time: found", "time: later than all",
 		"place: read on", "place: at the end", "place: at the beginning", "place: trimmed", "place: of another stream",
-		"early: before it was durable", "early: given up",
+		"early: before it was durable", "early: given up", "commit: whole", "commit: accepted and lost",
 		"place: of a record that was lost", "place: of a record that has a successor",
 		"displaced: the lock", "displaced: the directory", "view", "event: expired", "event: held", "retention: records went", "retention: little at once",
 	}

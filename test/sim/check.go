@@ -90,6 +90,11 @@ func (c *check) run() (*Verdict, *Violation) {
 			}
 		}
 	}
+	if c.damage == nil {
+		if v := c.whole(c.verdict.streams); v != nil {
+			return nil, v
+		}
+	}
 	return &c.verdict, nil
 }
 

@@ -63,6 +63,9 @@ func (l *life) do(op Op) {
 	case DoDisplace:
 		l.displace(op)
 		return
+	case DoCommit:
+		commit(ctx, l, op)
+		return
 	}
 	s := l.oracle.Present(streamName(op.Stream))
 	h := l.handle(s)
@@ -119,15 +122,8 @@ func (l *life) append(ctx context.Context, s *stream, h Stream, op Op) {
 		// recognised by its first record.
 		lengths = append([]int{max(lengths[0], idBytes)}, lengths[1:]...)
 	}
-	if l.Plan.Setting.Wait || op.Mode == ModeContext {
-		limit := callTime
-		if l.Plan.Setting.Wait {
-			limit = fullTime
-		}
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
-		defer cancel()
-	}
+	ctx, cancel := patience(ctx, l, op.Mode)
+	defer cancel()
 	b := l.oracle.Sending(s, lengths)
 	var expect uint64
 	if op.Expect != ExpectNothing {
@@ -166,6 +162,17 @@ func (l *life) append(ctx context.Context, s *stream, h Stream, op Op) {
 	if seeking, ok := h.(Seeking); ok && op.Keep && seq > 0 {
 		l.keepBehind(s, h, seeking, seq+uint64(len(b.recs))-1)
 	}
+}
+
+// patience limits how long an append waits.
+func patience(ctx context.Context, l *life, mode Mode) (context.Context, context.CancelFunc) {
+	switch {
+	case l.Plan.Setting.Wait:
+		return context.WithTimeout(ctx, fullTime)
+	case mode == ModeContext:
+		return context.WithTimeout(ctx, callTime)
+	}
+	return ctx, func() {}
 }
 
 // settled waits for a record that was accepted in the last moment of a wait for room:

@@ -52,6 +52,7 @@ func Generate(seed uint64, shape Shape) *Plan {
 	g.retain(p)
 	g.fillers(p)
 	g.displacements(p)
+	g.commits(p)
 	if last := &p.Lives[lives-1]; !p.Step && shape.Can(DoTrim) && !trims(p) {
 		last.Clients = append(last.Clients, Client{{Kind: DoTrim, Arg: 500}})
 	}

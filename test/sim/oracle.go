@@ -41,6 +41,8 @@ type Oracle struct {
 	latest int64             // the latest that it has shown, in milliseconds
 	rest   Policy            // of streams without limits of their own
 	life   int               // the present one, from 1
+
+	commits [][]part // every one that was asked for since the last restore
 }
 
 // stream is one incarnation of a name.

@@ -67,6 +67,13 @@ func (o *Oracle) Restored(ctx context.Context, st Store, must []Range) (*restore
 		got.streams = append(got.streams, *g)
 		got.records += int(state.Durable + 1 - state.First)
 	}
+	var streams []recovered
+	for _, g := range got.streams {
+		streams = append(streams, g.recovered)
+	}
+	if v := o.whole(streams); v != nil {
+		return nil, v
+	}
 	for _, r := range must {
 		if !got.has(r) {
 			return nil, violation("restore-short", "records %d to %d of %q lay in the bucket only, and are not restored", r.First, r.Last, r.Stream)
@@ -255,6 +262,7 @@ func (o *Oracle) AdoptRestored(got *restored) {
 			}
 		}
 	}
+	o.commits = nil // trimmed parts are not marked as lost, and other records may get their seqs
 	for _, k := range o.kept {
 		if k.seq > k.stream.durable {
 			k.batch.lost = true

@@ -68,12 +68,14 @@ const (
 	DoHydrate
 	DoEvict
 	DoDisplace // take the lock away, or the directory
+	DoCommit   // append to several streams at once; it has the Mode and the Lengths of an append
 	opKinds
 )
 
 var opNames = [opKinds]string{
 	"append", "await", "read", "follow", "trim", "create", "delete", "seal", "verify", "full", "room",
 	"since", "keep", "resume", "clock", "early", "upload", "limit", "retain", "hydrate", "evict", "displace",
+	"commit",
 }
 
 // String returns the name of the kind.

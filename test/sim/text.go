@@ -33,7 +33,7 @@ func (p *Plan) Text() string {
 func (o Op) String() string {
 	s := fmt.Sprintf("%s %d", o.Kind, o.Stream)
 	switch o.Kind {
-	case DoAppend:
+	case DoAppend, DoCommit:
 		s += " " + o.Mode.String()
 		if o.Expect != ExpectNothing {
 			s += " " + o.Expect.String()
@@ -151,7 +151,8 @@ func parseOp(words []string) (op Op, err error) {
 		return op, err
 	}
 	words = words[2:]
-	if op.Kind == DoAppend && len(words) > 0 {
+	appends := op.Kind == DoAppend || op.Kind == DoCommit
+	if appends && len(words) > 0 {
 		if err := op.parseAppend(words); err != nil {
 			return op, err
 		}
@@ -160,7 +161,7 @@ func parseOp(words []string) (op Op, err error) {
 	if len(words) > 0 {
 		op.Arg, err = strconv.Atoi(words[0])
 	}
-	if op.Kind == DoAppend && len(op.Lengths) == 0 {
+	if appends && len(op.Lengths) == 0 {
 		return op, fmt.Errorf("an append of nothing")
 	}
 	return op, err
