@@ -32,6 +32,9 @@ Packs that are only in the bucket are not read, and verify says how many there a
 --tier all to read them, from the bucket of the setting cold, and what a restore begins with:
 the object "owner" and the snapshot that it names.
 
+If damaged records were of commits, verify names what is left of each, for up to 1,000 commits.
+A commit near the damage is also named if a part of it was trimmed or deleted.
+
 With --objects, verify only lists the bucket, to check that every object is there and has the
 right size. That takes one request for a thousand objects, and reads nothing but those two,
 not even on the disk.
@@ -47,6 +50,8 @@ which is not damage:
   {"dir":"d","snapshot":false,"streams":["s"],"ok":false,"files":1,"packs":0,
    "frames":2,"records":3,"bytes":4280,"not_read":0,"damage":[{"file":"journal/0000000000000001.aof",
    "offset":4200,"length":80,"stream":"s","first":1,"last":2,"problem":"why"}],
+   "commits":[{"place":7,"time":"2026-01-02T03:04:05.678Z","records":2,"lacks":1,
+   "left":[{"stream":"t","first":4,"last":4}]}],
    "read_only":"why","hidden":true,"torn_bytes":0}
 With --objects, has is -1 for an object that does not exist, and want for one that is damaged:
   {"dir":"d","snapshot":false,"ok":false,"objects":12,"bytes":90000,
@@ -84,6 +89,8 @@ type verifyReport struct {
 	Hidden   bool   `json:"hidden,omitempty"`    // there may be records nobody knows of
 	Torn     int64  `json:"torn_bytes"`          // written and never acknowledged: no damage
 
+	Commits []brokenCommit `json:"commits,omitempty"`
+
 	ways []string      // what to do about damage that needs no backup, each once
 	away bool          // the bucket has none of the objects that it should have
 	rest []wire.Damage // all other damage
@@ -113,6 +120,9 @@ func (a *app) verify(ctx context.Context, v *aof.View, bucket bool, streams []st
 	report.viewReport = reportView(a.dir, v)
 	report.away = bucket && noObjects(v.Packs(), found.Damage)
 	report.advise(v.Packs())
+	if report.Commits, err = brokenCommits(ctx, v, found.Damage, bucket); err != nil {
+		a.note("%v", err) // the damage is reported all the same
+	}
 	if _, running := v.Running(); running && report.OK && len(streams) == 0 { // the program may remember damage that is over
 		a.tell(ctx, map[string]any{"intact_since": began.UTC(), "bucket": bucket || report.NotRead == 0})
 	}
@@ -237,6 +247,9 @@ func reportVerify(found *aof.Report, recovery aof.Recovery, streams []string) ve
 func (r verifyReport) text(w io.Writer) {
 	for _, d := range r.Damage {
 		fmt.Fprintf(w, "damage: %s\n", damageText(d))
+	}
+	for _, c := range r.Commits {
+		fmt.Fprintf(w, "damage: %s\n", &c)
 	}
 	fmt.Fprintf(w, "checked %s, %s, %s, %s, %s: ", plural(r.Files, "file"), plural(r.Packs, "pack"), plural(r.Frames, "frame"), plural(r.Records, "record"), sizeText(r.Bytes))
 	if len(r.Damage) == 0 {
