@@ -13,7 +13,8 @@ import (
 
 // Commit is records for one stream or several, and the conditions under which they are appended. After any crash,
 // restore or takeover, all of the records are there or none. They have one time, and follow each other in the order of
-// all streams. Together they have the limit MaxBatch.
+// all streams. Together they have the limit MaxBatch, and have to fit into one hot file with the streams that
+// they create.
 type Commit struct {
 	If     []Condition // all have to hold
 	Append []Part      // at least one; a stream may have several
