@@ -45,7 +45,8 @@ func ServeLocal(store *aof.Store, dir string) (*aofhttp.Local, error) {
 // may do everything, through the socket of aofhttp.ServeLocal, and others what the handler's Options.Allow says, with aof --server.
 func Command(store *aof.Store, dir string) func(context.Context, *aofhttp.Command) (code int) {
 	clicked()
-	return func(ctx context.Context, c *aofhttp.Command) int { return obey(ctx, store, dir, c) }
+	turns := newViewTurns()
+	return func(ctx context.Context, c *aofhttp.Command) int { return obey(ctx, store, dir, turns, c) }
 }
 
 // clicked keeps a verb from ending the program that runs it, where somebody has started that with a click on Windows.

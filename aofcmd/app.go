@@ -72,6 +72,7 @@ type app struct {
 	follows func() (func(), error)    // takes room for a verb that waits for new records
 	kept    func(int64, string, bool) // told how much of an input is durable: see aofhttp.Command
 	rest    string                    // how far the verb had come when the program ended that ran it before
+	views   viewTurns                 // nil for the owner
 	endless atomic.Bool               // the verb ends only when somebody ends it
 
 	// Of a verb that runs elsewhere.
@@ -415,7 +416,7 @@ func (a *app) viewWith(ctx context.Context, o *aof.Options, use func(*aof.View) 
 	if _, err := o.Effective(); err != nil { // or Inspect would be taken to say that there is no store
 		return misfit(err)
 	}
-	inspect := func() (*aof.View, error) { return aof.Inspect(ctx, a.localDir(), o) }
+	inspect := func() (*aof.View, error) { return a.views.inspect(ctx, a.localDir(), o) }
 	if follows(a) { // its directory has no records
 		inspect = func() (*aof.View, error) { return aof.InspectBucket(ctx, a.open.Options().Cold, nil) }
 	}

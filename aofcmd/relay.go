@@ -183,13 +183,16 @@ func interruption(ctx context.Context) error {
 }
 
 // obey runs a verb for somebody who typed it elsewhere. home is the directory of the store.
-func obey(ctx context.Context, store *aof.Store, home string, c *aofhttp.Command) int {
+func obey(ctx context.Context, store *aof.Store, home string, turns viewTurns, c *aofhttp.Command) int {
 	obeyed, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, func() { cancel(interruption(ctx)) })()
 	a := &app{
 		in: eof{}, out: c.Out, err: c.Err, dir: c.Dir, open: store, home: home, caller: c.Caller, next: c.Input, news: c.News, hold: c.Hold, follows: c.Follow, kept: c.Kept, rest: c.Rest,
 		clock:    clock{relayed: true, theirs: c.Zone},
 		settings: settingsOf(store),
+	}
+	if c.Caller != nil {
+		a.views = turns
 	}
 	var watch sync.WaitGroup
 	watch.Go(func() {

@@ -78,7 +78,7 @@ func (s *stored) fromBody(c *call, ask *appendAsk) error {
 	if s.st == nil {
 		s.st, first, err = c.beginWith(&batch)
 	} else {
-		first, err = c.accept(s.st, &batch)
+		first, err = acceptInTurn(c, s.st, &batch, len(body.data))
 	}
 	var other *aof.MismatchError
 	switch {

@@ -39,6 +39,7 @@ type allowance struct {
 	shares   map[string]*share // by the name of the caller, while that has requests
 	held     [uses]int64       // without what is outsized
 	outsized [uses]*holding
+	company  company
 }
 
 // holding is what one request has for one use. It is a memory.Account.

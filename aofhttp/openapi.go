@@ -205,11 +205,18 @@ func describeAPI() object {
 // integer is a number for which generated clients have to take 64 bits.
 func integer() object { return object{"type": "integer", "format": "int64"} }
 
+// inPath describes PathName.
+const inPath = "The name. If it has a slash, a backslash, a percent sign or a control character, is . or .., " +
+	"or begins with ~: give ~ and the unpadded base64url of its bytes."
+
 // parameters describes what stands in the path and in the query.
 func (rt *route) parameters() (all []object) {
 	for _, part := range rt.parts {
 		switch part {
-		case "{stream}", "{kind}", "{file}":
+		case "{stream}":
+			text := object{"type": "string"}
+			all = append(all, object{"name": "stream", "in": "path", "required": true, "schema": text, "description": inPath})
+		case "{kind}", "{file}":
 			all = append(all, object{"name": part[1 : len(part)-1], "in": "path", "required": true, "schema": object{"type": "string"}})
 		case "{seq}":
 			seq := integer()

@@ -13,6 +13,8 @@ type share struct {
 	turn [uses]chan struct{} // full while a request looks for memory
 	gate chan struct{}       // full while a busy request lets others run: see pacer
 
+	backlog backlog
+
 	// Under the mutex of the allowance:
 	requests int
 	held     [uses]int64
@@ -52,7 +54,7 @@ func (a *allowance) enter(c *call, weight int, limited bool) error {
 	s := a.shares[c.caller.Name]
 	if s == nil {
 		s = &share{name: c.caller.Name, turn: [uses]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
-		s.gate = make(chan struct{}, 1)
+		s.gate, s.backlog.turn = make(chan struct{}, 1), make(chan struct{}, 1)
 		a.shares[s.name] = s
 	} else if limited && s.requests+weight > a.requests {
 		p := problem("busy", "%q has %d requests at the same time, and others need some too", s.name, s.requests)

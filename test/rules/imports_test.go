@@ -42,7 +42,7 @@ var importTable = map[string]row{
 	"internal/page":     {code: []string{"docs"}},
 	"docs":              {tests: []string{".", "aoftest", "aofhttp"}},
 	"docs/format":       {tests: []string{".", "aoftest", "github.com/klauspost/compress/zstd"}},
-	"aofhttp":           {code: []string{".", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/logfile", "internal/page", "internal/wire", "internal/human", "internal/metric", "internal/mark", "github.com/klauspost/compress/zstd"}, tests: []string{"test/kit", "aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "test/kit/pipes"}},
+	"aofhttp":           {code: []string{".", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/logfile", "internal/page", "internal/wire", "internal/human", "internal/metric", "internal/mark", "internal/ctxerr", "github.com/klauspost/compress/zstd"}, tests: []string{"test/kit", "aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "test/kit/pipes"}},
 	"aofhttp/tokenfile": {code: []string{"aofhttp", "internal/fsys", "internal/reload", "github.com/pelletier/go-toml/v2"}},
 	"internal/reload":   {},
 	"internal/conns":    {code: []string{"internal/fsys"}, tests: []string{"test/kit/pipes"}},

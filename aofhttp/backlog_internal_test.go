@@ -1,0 +1,63 @@
+package aofhttp
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/aoftest"
+)
+
+func TestABusyCallerFillsTheJournalOnlyWhileItIsAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := aoftest.NewDisk(t)
+		store := disk.Open(&aof.Options{HotFileSize: 8 << 20, HotOnly: true})
+		h, err := New(store, Options{Allow: func(r *http.Request) (Caller, error) {
+			return Caller{Name: r.Header.Get("Name"), May: func(Right, string) bool { return true }}, nil
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer h.Drain()
+		appends := func(why, caller string, bytes, want int) {
+			t.Helper()
+			body, w := strings.NewReader(strings.Repeat("r", bytes)), httptest.NewRecorder()
+			r := httptest.NewRequestWithContext(t.Context(), "POST", "/v1/streams/s/records?ack=accepted", body)
+			r.Header.Set("Name", caller)
+			if h.ServeHTTP(w, r); w.Code != want {
+				t.Errorf("%s: %d %s", why, w.Code, w.Body)
+			}
+		}
+		st, err := store.OpenStream(t.Context(), "s", nil)
+		if err == nil { // the store begins with a small file
+			_, err = st.Append(t.Context(), make([]byte, backlogBytes))
+		}
+		others := &call{caller: Caller{Name: "x"}}
+		if err != nil || h.memory.enter(others, fewRequests, false) != nil {
+			t.Fatal(err)
+		}
+		defer h.memory.leave(others, fewRequests)
+		synctest.Wait()
+		hold := disk.HoldSyncs()
+		defer hold.Release()
+		appends("alone", "x", backlogBytes, 202)
+		appends("still alone", "x", largeAppend, 202)
+		appends("another caller", "y", 1, 202)
+		appends("the backlog begins", "x", backlogBytes, 202)
+		appends("the backlog is long", "x", largeAppend, 503)
+		appends("a small append", "x", 100, 202)
+		<-time.After(companyTime)
+		appends("alone again", "x", largeAppend, 202)
+		appends("another caller again", "y", largeAppend, 202)
+		appends("the backlog is still long", "x", largeAppend, 503)
+		time.AfterFunc(roomWait/2, hold.Release)
+		appends("the disk catches up", "x", largeAppend, 202)
+		if next := st.Bounds().Next; next != 10 {
+			t.Errorf("the next record is %d", next)
+		}
+	})
+}
