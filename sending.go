@@ -180,7 +180,7 @@ func (g *Sending) stateOf(to *unsent.Server, names []catalog.Named) SendState {
 		var s catalog.StreamState
 		g.log.Ledger.Read(func(c *catalog.Catalog) { s, _ = c.ByOrdinal(n.Ordinal) })
 		lane := g.log.Journal.Lane(n.Ordinal)
-		if lane == nil || !to.Selects(s.Name) {
+		if lane == nil || !to.Selects(s.Name) || s.Name == SendersStream {
 			continue
 		}
 		noted := g.log.Noted(&to.Note, &s)

@@ -89,6 +89,9 @@ func (r *StoreReader) add(l *journal.Lane) {
 	}
 	s := &strand{order: order{ordinal: l.Ordinal}, lane: l, name: state.Name, created: state.CreatedMs, next: Seq(l.First())}
 	s.gate = r.uploads.gate(l)
+	if from := r.options.FromSeq; from != nil {
+		s.next = max(s.next, from(s.name, Cursor{Stream: r.j.Identity(l, s.name, s.created)}))
+	}
 	if last, there := r.ends[l]; there && r.isOpen {
 		s.next = max(s.next, Seq(last+1)) // the stream was skipped at the start: see passed
 	}

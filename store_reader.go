@@ -15,6 +15,10 @@ import (
 	"github.com/aof2/aof/internal/memory"
 )
 
+// SendersStream is the stream in which a server notes how far it has the records of stores that send to it. Leave it
+// alone: without it, senders send their records a second time. A StoreReader reads it only if Names has this very name.
+const SendersStream = "_aof.sent"
+
 // StoreReaderOptions say which records a StoreReader reads. The zero value reads all streams from the oldest record on,
 // and then follows the store, including streams that are created later.
 type StoreReaderOptions struct {
@@ -29,6 +33,9 @@ type StoreReaderOptions struct {
 	After    Position  // after this position; ErrDiverged if another record is there now
 	FromTime time.Time // in each stream, the first record that the store accepted at this time or later
 	Last     uint64    // this many records before the end, as it is when the reader begins
+	// FromSeq returns the record with which a stream begins, for a consumer that saves a cursor for each stream. begin
+	// is the stream's Begin. Nothing is compared, and a seq below the oldest record means that one.
+	FromSeq func(name string, begin Cursor) Seq
 
 	ToNewest bool // end, with io.EOF, after the newest record at the time of the call
 
@@ -46,13 +53,13 @@ type StoreReaderOptions struct {
 
 func (o *StoreReaderOptions) check() error {
 	begins := 0
-	for _, set := range []bool{o.After != Position{}, !o.FromTime.IsZero(), o.Last != 0} {
+	for _, set := range []bool{o.After != Position{}, !o.FromTime.IsZero(), o.Last != 0, o.FromSeq != nil} {
 		if set {
 			begins++
 		}
 	}
 	if begins > 1 {
-		return invalidf("StoreReaderOptions has more than one of After, FromTime and Last; use one of them")
+		return invalidf("StoreReaderOptions has more than one of After, FromTime, Last and FromSeq; use one of them")
 	}
 	return nil
 }
@@ -61,6 +68,9 @@ func (o *StoreReaderOptions) selects(name string) bool {
 	named := func(n string) bool {
 		begin, many := strings.CutSuffix(n, "*")
 		return n == name || many && strings.HasPrefix(name, begin)
+	}
+	if name == SendersStream && !slices.Contains(o.Names, name) {
+		return false
 	}
 	return strings.HasPrefix(name, o.Prefix) && (o.Names == nil || slices.ContainsFunc(o.Names, named)) && (o.Only == nil || o.Only(name))
 }

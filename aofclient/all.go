@@ -102,6 +102,8 @@ func beginOf(o *aof.StoreReaderOptions) (url.Values, error) {
 		return nil, fmt.Errorf("%w: StoreReaderOptions has more than one of After, FromTime and Last; use one of them", aof.ErrInvalid)
 	case o.Last != 0 && o.Only != nil:
 		return nil, fmt.Errorf("%w: a server does not know StoreReaderOptions.Only, so it cannot count the Last records of these streams; use Prefix or Names", aof.ErrInvalid)
+	case o.FromSeq != nil:
+		return nil, fmt.Errorf("%w: a server does not know StoreReaderOptions.FromSeq; use After", aof.ErrInvalid)
 	case o.LocalOnly:
 		return nil, fmt.Errorf("%w: a server does not read with LocalOnly", aof.ErrInvalid)
 	}

@@ -69,12 +69,12 @@ func (c *call) admit() (caller Caller, err error) {
 // identify finds out who asks.
 func (c *call) identify() (caller Caller, err error) {
 	if c.isOwner() {
-		return owner, nil
+		return sparingCursors(owner), nil
 	}
 	if caller, err = c.h.o.Allow(c.r); err != nil {
 		return caller, unknownCaller(err)
 	}
-	return caller, nil
+	return sparingCursors(caller), nil
 }
 
 // isOwner reports whether the request came through the socket of the store.
@@ -88,7 +88,9 @@ func (caller *Caller) may(right Right, stream string) error {
 		return nil
 	}
 	p := forbidden(right, stream)
-	if caller.Hint != nil {
+	if stream == aof.SendersStream {
+		p.Detail += whyNotCursors
+	} else if caller.Hint != nil {
 		p.Detail += caller.Hint(right, stream)
 	}
 	return p

@@ -26,6 +26,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/conns"
+	"github.com/aof2/aof/internal/sent"
 )
 
 // Defaults of Options.
@@ -90,6 +91,7 @@ type Handler struct {
 	streamed *events // that tell of streams
 	life     string  // a word that no other Handler has
 	census   census
+	sent     *sent.Server
 	watch    *watch
 	refused  *refused
 	dir      atomic.Pointer[string] // of the store, once ServeLocal has named it
@@ -128,7 +130,7 @@ func New(store *aof.Store, o Options) (*Handler, error) {
 	}
 	memory := &allowance{whole: o.MaxMemory, alone: max(o.MaxMemory, memoryLimit()/4), requests: mostRequests(o.MaxLive), shares: map[string]*share{}}
 	h := &Handler{store: store, o: o, memory: memory, api: describeAPI, life: rand.Text(), began: time.Now(), refused: newRefused(), fewFiles: o.MaxLive < wanted}
-	h.paired = store.Options().Lease > 0
+	h.paired, h.sent = store.Options().Lease > 0, sent.NewServer(store)
 	if o.History != nil {
 		h.watch, h.events, h.streamed = o.History.watch, o.History.events, o.History.streams
 	} else {

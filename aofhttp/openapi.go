@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/sent"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -89,6 +90,10 @@ var abouts = map[string]about{
 	"POST /v1/store/retention":               {"Trim what is beyond the limits of the streams, or say what that would be.", 200, line[wire.Expired]{}, expireAsk{}},
 
 	"GET /v1/streams/{stream}/records/{seq}/bucket": {"Wait until the bucket has a record.", 200, bucketAnswer{}, nil},
+
+	"POST /v1/sent/cursors": {"Say how far the server has streams of a sender.", 200, sent.Standing{}, sent.Question{}},
+	"POST /v1/sent/records": {"Take the next records of a sender.", 200, sent.Standing{}, media(sent.TypeLoad)},
+	"GET /v1/senders":       {"The stores that send to this one.", 200, sendersAnswer{}, nil},
 }
 
 // also has the other statuses of good answers. Behind 204 there is no body.
@@ -279,6 +284,9 @@ func (s *schemas) content(v any) object {
 
 // of returns the schema of a type. That of a struct stands among the others, and is referred to.
 func (s *schemas) of(t reflect.Type) object {
+	if t == reflect.TypeFor[sent.ID]() {
+		return object{"type": "string"}
+	}
 	switch t.Kind() {
 	case reflect.Pointer:
 		return s.of(t.Elem())
@@ -315,6 +323,9 @@ func (s *schemas) of(t reflect.Type) object {
 func schemaName(t reflect.Type) string {
 	name, of, _ := strings.Cut(t.Name(), "[")
 	of = strings.TrimSuffix(of[strings.LastIndex(of, ".")+1:], "]")
+	if t.PkgPath() == reflect.TypeFor[sent.ID]().PkgPath() { // package wire has some of these names too
+		of = "Sent"
+	}
 	return of + strings.ToUpper(name[:1]) + name[1:]
 }
 

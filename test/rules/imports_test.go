@@ -42,15 +42,16 @@ var importTable = map[string]row{
 	"internal/page":     {code: []string{"docs"}},
 	"docs":              {tests: []string{".", "aoftest", "aofhttp"}},
 	"docs/format":       {tests: []string{".", "aoftest", "github.com/klauspost/compress/zstd"}},
-	"aofhttp":           {code: []string{".", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/logfile", "internal/page", "internal/wire", "internal/human", "internal/metric", "internal/mark", "internal/ctxerr", "github.com/klauspost/compress/zstd"}, tests: []string{"test/kit", "aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "test/kit/pipes"}},
+	"aofhttp":           {code: []string{".", "internal/sent", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/logfile", "internal/page", "internal/wire", "internal/human", "internal/metric", "internal/mark", "internal/ctxerr", "github.com/klauspost/compress/zstd"}, tests: []string{"test/kit", "aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "test/kit/pipes"}},
 	"aofhttp/tokenfile": {code: []string{"aofhttp", "internal/fsys", "internal/reload", "github.com/pelletier/go-toml/v2"}},
 	"internal/reload":   {},
 	"internal/conns":    {code: []string{"internal/fsys"}, tests: []string{"test/kit/pipes"}},
-	"aofclient":         {code: []string{".", "internal/conns", "internal/wire", "internal/ctxerr"}, tests: []string{"aofhttp", "aoftest", "object/objecttest", "test/kit", "test/kit/pipes"}},
+	"aofclient":         {code: []string{".", "internal/sent", "internal/conns", "internal/wire", "internal/ctxerr"}, tests: []string{"aofhttp", "aoftest", "object/objecttest", "test/kit", "test/kit/pipes"}},
 	"test/kit/pipes":    {},
 	"internal/serve":    {code: []string{".", "internal/memory", "internal/checkup", "internal/conns", "internal/reload", "internal/wire", "aofhttp", "aofhttp/tokenfile", "aofprom", "github.com/prometheus/client_golang/", "github.com/coreos/go-systemd/v22/"}, tests: []string{"aoftest", "object/objecttest"}},
 	"aofprom":           {code: []string{".", "aofhttp", "internal/wire", "github.com/prometheus/client_golang/"}, tests: []string{"aoftest", "internal/metric", "object/objecttest", "github.com/prometheus/client_model/go"}},
 	"internal/logfile":  {code: []string{"github.com/klauspost/compress/zstd"}},
+	"internal/sent":     {code: []string{".", "internal/ctxerr"}, tests: []string{"aoftest", "object/objecttest"}},
 	"internal/wire":     {code: []string{"."}},
 	"aoftest":           {code: []string{".", "internal/notes", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
 	"": {
@@ -196,6 +197,7 @@ var importTable = map[string]row{
 	"test/tiers":     ofPromise,
 	"test/bucket":    ofPromise,
 	"test/pair":      ofPromise,
+	"test/send":      {tests: []string{".", "aofclient", "aofhttp", "aoftest", "internal/sent", "test/kit"}},
 	"test/backup":    ofPromise,
 	"test/retention": ofPromise,
 	"test/room":      ofPromise,
@@ -255,7 +257,7 @@ func TestImportsPointDownOnly(t *testing.T) {
 func TestTheTableKeepsTheRootOnTop(t *testing.T) {
 	shared := []string{
 		"internal/wire", "internal/serve", "internal/checkup", "internal/demo", "internal/settings", "internal/follow",
-		"internal/drill",
+		"internal/drill", "internal/sent",
 	}
 	for dir, r := range importTable {
 		if !strings.HasPrefix(dir, "internal/") || slices.Contains(shared, dir) {

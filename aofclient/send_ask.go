@@ -1,0 +1,337 @@
+package aofclient
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/sent"
+)
+
+// This file finds out, at the start of a round, after which record each stream goes on.
+
+// outgoing is a stream that is sent.
+type outgoing struct {
+	id      sent.ID
+	name    string // at the sender
+	ordinal uint32 // its StreamInfo.ID; 0 until a load needs it
+	known   bool   // at and fork rest on an answer of the server's present life
+	lives   bool   // the next question asks for its lives
+
+	at     sent.Mark   // the last record of this history that the server has
+	fork   bool        // the server has another history after at
+	branch sent.Branch // that ends with at, unless fork is set
+	safe   sent.Mark   // the last record that counts as sent
+
+	loaded sent.Mark // the last record that is in a load, or at
+	load   *shipment // that has its newest piece
+	piece  int       // the index of that piece
+
+	refused error   // why the server takes no record of it
+	circle  bool    // it has records that came from the server
+	stop    aof.Seq // the first record that is not sent; 0 if there is none
+	why     error   // it is not
+	listed  bool    // it is in SendProgress.Stopped
+
+	// The log has heard of these:
+	toldStop, toldGap aof.Seq
+	toldSuffix        string
+}
+
+// forget makes the next round ask about all streams.
+func (s *sender) forget() {
+	for _, st := range s.streams {
+		st.known = false
+	}
+}
+
+// selects reports whether a stream is to be sent.
+func (s *sender) selects(name string) bool {
+	return name != sent.Stream && (s.o.Names == nil || slices.ContainsFunc(s.o.Names, func(n string) bool {
+		begin, many := strings.CutSuffix(n, "*")
+		return n == name || many && strings.HasPrefix(name, begin)
+	}))
+}
+
+// greeting returns the common part of requests.
+func (s *sender) greeting(behind bool) sent.Greeting {
+	return sent.Greeting{Store: sent.ID(s.src.End().Store), Name: s.o.Name, Behind: behind, Life: s.server.Life}
+}
+
+// ask sends a question. It may run beside the goroutine of the sender.
+func (c *Client) ask(ctx context.Context, q *sent.Question) (*sent.Standing, *failure) {
+	text, _ := json.Marshal(q) // which has nothing that can fail
+	return c.post(ctx, "/v1/sent/cursors", "application/json", text)
+}
+
+// heard takes the part of an answer that is about no stream. It reports whether earlier answers still count.
+func (s *sender) heard(a *sent.Standing) (same bool) {
+	if same = a.Life == s.server.Life; !same {
+		s.forget()
+		s.unsafe = unsafety{}
+		for _, st := range s.streams {
+			st.safe = sent.Mark{}
+		}
+		s.size.reset(a.MaxBatch)
+	}
+	s.server, s.server.Streams = *a, nil
+	s.progress.Answered, s.retries.began = time.Now(), time.Now()
+	return same
+}
+
+// listed is a stream at the start of a round.
+type listed struct {
+	*outgoing
+	sent.Handle
+}
+
+// begin asks the server, and returns the streams.
+func (s *sender) begin(ctx context.Context) ([]listed, *failure) {
+	if _, err := sent.Open(ctx, s.src, sent.Stream); err != nil && !errors.Is(err, aof.ErrNotFound) {
+		return nil, s.here(err) // a closed store is noticed while the server is away too
+	}
+	if !s.led {
+		s.forget()
+	}
+	store, is := s.src.(*aof.Store)
+	s.led = !is || store.Turn().Leads
+	q := &sent.Question{Greeting: s.greeting(!s.progress.CaughtUp)}
+	a, f := s.c.ask(ctx, q)
+	if f != nil {
+		return nil, f
+	}
+	if a.Store == q.Store {
+		return nil, s.here(errItself)
+	}
+	s.heard(a)
+	all, err := s.list(ctx)
+	if err != nil {
+		return nil, s.here(err)
+	}
+	unknown := slices.DeleteFunc(slices.Clone(all), func(l listed) bool { return l.known })
+	for len(unknown) > 0 {
+		if unknown, f = s.askAbout(ctx, unknown); f != nil {
+			return nil, f
+		}
+	}
+	streams := make([]*outgoing, len(all))
+	for i, l := range all {
+		streams[i], l.loaded, l.load = l.outgoing, l.at, nil
+	}
+	if _, err := s.findCircles(ctx, streams, nil); err != nil {
+		return nil, s.here(err)
+	}
+	return all, nil
+}
+
+// list returns the streams that are to be sent, and drops those that were deleted.
+func (s *sender) list(ctx context.Context) (all []listed, _ error) {
+	now := make(map[sent.ID]*outgoing, len(s.streams))
+	for name, info := range s.src.Streams() {
+		if !s.selects(name) {
+			continue
+		}
+		h, err := sent.Open(ctx, s.src, name)
+		if errors.Is(err, aof.ErrNotFound) {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		st := s.streams[h.ID]
+		if st == nil {
+			st = &outgoing{id: h.ID, name: name}
+		}
+		st.ordinal, now[h.ID] = info.ID, st
+		all = append(all, listed{st, h})
+	}
+	s.streams = now
+	return all, nil
+}
+
+// askAbout asks about the first of some streams, and returns those that are still unknown.
+func (s *sender) askAbout(ctx context.Context, all []listed) (left []listed, _ *failure) {
+	q := &sent.Question{Greeting: s.greeting(true)}
+	size := 0
+	for _, l := range all[:min(len(all), mostPieces)] {
+		if len(q.Streams) > 0 && size >= s.size.most/2 {
+			break
+		}
+		q.Streams = append(q.Streams, sent.Asked{Stream: l.id, Name: s.o.Prefix + l.name, Lives: l.lives})
+		size += 64 + len(s.o.Prefix) + len(l.name)
+	}
+	a, f := s.c.ask(ctx, q)
+	switch {
+	case f != nil && errors.Is(f.err, aof.ErrTooLarge) && len(q.Streams) > 1:
+		s.size.refused(size)
+		return all, nil
+	case f != nil:
+		return nil, f
+	case !s.heard(a):
+		return nil, again
+	case len(a.Streams) == 0 || len(a.Streams) > len(q.Streams):
+		return nil, s.here(errors.New("aof: the server's answer is not about the streams of the question"))
+	}
+	left = all[len(a.Streams):]
+	for i := range a.Streams {
+		if err := s.resolve(ctx, all[i], &a.Streams[i]); err != nil && !errors.Is(err, aof.ErrNotFound) {
+			return nil, s.here(err)
+		} else if err == nil && !all[i].known {
+			left = append(left, all[i])
+		}
+	}
+	return left, nil
+}
+
+// resolve finds the last record of a stream that the server has. The stream stays unknown if that needs its lives.
+func (s *sender) resolve(ctx context.Context, l listed, k *sent.Known) error {
+	var at sent.Mark
+	var branch *sent.Branch
+	for i, b := range k.Branches {
+		if branch != nil && b.Head.Seq <= at.Seq {
+			continue
+		}
+		if has, err := hasRecord(ctx, l.Handle, b.Head); err != nil {
+			return err
+		} else if has {
+			at, branch = b.Head, &k.Branches[i]
+		}
+	}
+	if branch == nil && len(k.Branches) > 0 && !l.lives {
+		l.lives = true
+		return nil
+	}
+	common, err := lastInCommon(ctx, l.Handle, k.Lives, at)
+	if err != nil {
+		return err
+	}
+	st := l.outgoing
+	st.known, st.lives, st.refused = true, false, nil
+	st.at, st.fork, st.branch = common, len(k.Branches) > 0 && (branch == nil || common != at), sent.Branch{}
+	if !st.fork && branch != nil {
+		s.follows(ctx, st, branch)
+	}
+	switch {
+	case k.Refused != "":
+		st.refused = &AnswerError{Status: http.StatusForbidden, Kind: "forbidden", Detail: k.Refused}
+	case st.fork && !k.Creates:
+		detail := fmt.Sprintf("the server has other records after record %d, from another copy of this store; "+
+			"a stream of their own needs the right \"create\" for stream %q", common.Seq, s.o.Prefix+st.name)
+		st.refused = &AnswerError{Status: http.StatusForbidden, Kind: "forbidden", Detail: detail}
+	}
+	if k.Refused != "" && len(k.Branches) == 0 {
+		return nil // the server has not said what it has
+	}
+	if k.Version <= s.server.Safe {
+		st.safe = st.at
+		delete(s.unsafe.awaited, st)
+	} else {
+		s.unsafe.add(st, k.Version)
+	}
+	s.notes.change(st)
+	return nil
+}
+
+// hasRecord reports whether a record is in the history of a stream, even if it has been trimmed.
+func hasRecord(ctx context.Context, h sent.Handle, m sent.Mark) (bool, error) {
+	if m.Seq == 0 {
+		return true, nil
+	}
+	r, err := h.Reader(aof.ReaderOptions{FromCursor: m.In(h.ID), To: m.Seq, LocalOnly: true})
+	if err == nil {
+		_, err = r.Next(ctx)
+		_ = r.Close() // which never fails
+	}
+	switch {
+	case errors.Is(err, aof.ErrDiverged), errors.Is(err, aof.ErrStale) && m.Seq > h.Bounds.Durable:
+		return false, nil
+	case errors.Is(err, io.EOF), errors.Is(err, aof.ErrTrimmed), errors.Is(err, aof.ErrCorrupt),
+		errors.Is(err, aof.ErrNotLocal):
+		return true, nil
+	}
+	return false, err
+}
+
+// lastInCommon returns the last record of a stream that is in one of the server's lives, or least if that is later.
+// The record lies at the earlier end of the newest life that both know.
+func lastInCommon(ctx context.Context, h sent.Handle, lives []sent.Span, least sent.Mark) (sent.Mark, error) {
+	for _, life := range lives {
+		if life.Last.Seq <= least.Seq {
+			break
+		}
+		has, err := hasRecord(ctx, h, life.Last)
+		if has || err != nil {
+			return life.Last, err
+		}
+		first, last := max(life.First, h.Bounds.First, least.Seq+1), min(life.Last.Seq, h.Bounds.Durable)
+		inLife := func(seq aof.Seq) bool {
+			var m sent.Mark
+			if err == nil {
+				m, err = markAt(ctx, h, seq, last)
+			}
+			if m.Seq == 0 || m.Life != life.Last.Life {
+				return false
+			}
+			least = m // the search goes on only behind it
+			return true
+		}
+		if first <= last && inLife(first) {
+			sort.Search(int(last-first), func(i int) bool { return !inLife(first + 1 + aof.Seq(i)) })
+		}
+		if err != nil {
+			return least, err
+		}
+	}
+	return least, nil
+}
+
+// markAt returns the first readable record from seq to last, or the zero Mark.
+func markAt(ctx context.Context, h sent.Handle, seq, last aof.Seq) (sent.Mark, error) {
+	r, err := h.Reader(aof.ReaderOptions{From: seq, To: last})
+	if err != nil {
+		return sent.Mark{}, err
+	}
+	defer func() { _ = r.Close() }() // which never fails
+	for {
+		switch _, err := r.Next(ctx); {
+		case err == nil:
+			return sent.MarkOf(r.Cursor()), nil
+		case errors.Is(err, io.EOF):
+			return sent.Mark{}, nil
+		case !errors.Is(err, aof.ErrCorrupt):
+			return sent.Mark{}, err
+		}
+	}
+}
+
+// findCircles marks the streams with records that came from the server, and reports whether there are any. If pieces is
+// not nil, it gets the stores that the records of each stream came through.
+func (s *sender) findCircles(ctx context.Context, streams []*outgoing, pieces []sent.Piece) (found bool, _ error) {
+	if _, err := sent.Open(ctx, s.src, sent.Stream); errors.Is(err, aof.ErrNotFound) {
+		return false, nil // nobody has sent to this store
+	}
+	ordinals := make([]uint32, len(streams))
+	for i, st := range streams {
+		if store, is := s.src.(*aof.Store); is && st.ordinal == 0 { // it was created during the round
+			if made, err := store.Stream(ctx, st.name); err == nil {
+				st.ordinal = made.Info().ID
+			}
+		}
+		ordinals[i] = st.ordinal
+	}
+	err := s.own.Via(ctx, ordinals, func(i int, stores []sent.ID) {
+		streams[i].circle = slices.Contains(stores, s.server.Store)
+		found = found || streams[i].circle
+		if pieces != nil {
+			pieces[i].Via = slices.Clone(stores[:min(len(stores), sent.MostVia)])
+		}
+	})
+	return found, err
+}

@@ -1,0 +1,262 @@
+package sent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/aof2/aof"
+)
+
+// Server takes the records of senders into a store. Any number of goroutines may use it.
+type Server struct {
+	*Table
+	store  *aof.Store
+	bucket bool
+	now    func() time.Time
+	slack  int // records that Stream may have beyond thrice those of the table
+}
+
+// NewServer returns the Server of a store. It reads and writes nothing before a sender comes.
+func NewServer(store *aof.Store) *Server {
+	o := store.Options()
+	return &Server{Table: NewTable(store), store: store, bucket: o.Cold != nil && !o.HotOnly, now: o.Now, slack: 4096}
+}
+
+// Caller is the origin of a request.
+type Caller struct {
+	Name string
+	// Append and Create return the refusal if the caller lacks that right for a stream. The rights for a name cover the
+	// streams of its later branches.
+	Append, Create func(stream string) error
+	// Room returns the context with which a change waits for room in the store.
+	Room func(context.Context) (context.Context, context.CancelFunc)
+}
+
+// mostSpans is the number of spans and branches after which an answer ends.
+const mostSpans = 20_000
+
+// standing returns the part of an answer that is about no stream. The caller has the turn.
+func (s *Server) standing() *Standing {
+	o := s.store.Options()
+	return &Standing{
+		Store: ID(s.store.End().Store), Life: s.life, Version: s.at.Seq, Safe: s.safe,
+		MaxRecord: o.MaxRecord, MaxBatch: o.MaxBatch,
+	}
+}
+
+// Ask answers a question, but for its Await.
+func (s *Server) Ask(ctx context.Context, from *Caller, q *Question) (a *Standing, err error) {
+	if err := q.check(); err != nil {
+		return nil, err
+	}
+	err = s.with(ctx, func() error {
+		a = s.standing()
+		if r := s.rows[rowOf(from, &q.Greeting).key()]; r != nil {
+			r.seen, r.Behind = s.now(), q.Behind
+		}
+		for i, spans := 0, 0; i < len(q.Streams) && spans < mostSpans; i++ {
+			k := s.known(ctx, from, q.Streams[i])
+			a.Streams, spans = append(a.Streams, k), spans+len(k.Lives)+len(k.Branches)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return a, s.settle(ctx, a)
+}
+
+// known returns how far the server has a stream. The caller has the turn.
+func (s *Server) known(ctx context.Context, from *Caller, asked Asked) (k Known) {
+	if err := from.Append(asked.Name); err != nil {
+		return Known{Refused: err.Error()}
+	}
+	if e := s.entries[keyOf(asked.Stream, asked.Name)]; e != nil {
+		for _, b := range e.branches {
+			k.Branches = append(k.Branches, b.Branch)
+		}
+		if k.Version = e.version; asked.Lives {
+			k.Lives = e.newestLives()
+		}
+	}
+	refusal := from.Create(asked.Name)
+	if k.Creates = refusal == nil; k.Creates {
+		return k
+	}
+	for _, b := range append([]Branch{{}}, k.Branches...) {
+		if _, err := s.store.Stream(ctx, b.Target(asked.Name)); errors.Is(err, aof.ErrNotFound) {
+			k.Refused = refusal.Error()
+		}
+	}
+	return k
+}
+
+// settle waits until the version of an answer is durable.
+func (s *Server) settle(ctx context.Context, a *Standing) error {
+	if a.Version == 0 {
+		return nil
+	}
+	st, err := s.store.Stream(ctx, Stream)
+	if err == nil {
+		err = st.WaitDurable(ctx, a.Version)
+	}
+	if err == nil && !s.bucket {
+		a.Safe = a.Version
+		s.noteSafe(ctx, st, a)
+	}
+	return err
+}
+
+// Await sets the Safe of an answer once the bucket has a version, or its Why if uploads fail. wait is
+// Stream.WaitInBucket with a limit of time.
+func (s *Server) Await(ctx context.Context, a *Standing, version aof.Seq, wait func(*aof.Stream, aof.Seq) error) {
+	st, err := s.store.Stream(ctx, Stream)
+	if err != nil || version <= a.Safe || version > a.Version {
+		return
+	}
+	if err := wait(st, version); err != nil {
+		if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+			err = s.store.Stats().UploadErr
+		}
+		if err != nil {
+			a.Why = err.Error()
+		}
+		return
+	}
+	a.Safe = version
+	s.noteSafe(ctx, st, a)
+}
+
+// Take appends the records of a load, in one commit with the cursors. It returns when they are durable.
+// ErrMismatch: the load does not follow what the server has, and the sender has to ask again.
+func (s *Server) Take(ctx context.Context, from *Caller, l *Load, records []aof.Entry) (a *Standing, err error) {
+	if err := l.check(len(records)); err != nil {
+		return nil, err
+	}
+	if l.Store == ID(s.store.End().Store) {
+		return nil, invalidf("the sender is this store, or a copy of it")
+	}
+	for i := range l.Streams {
+		if err := from.Append(l.Streams[i].Name); err != nil {
+			return nil, err
+		}
+	}
+	// Missing streams are created between two attempts: the table needs their ids, and must not wait for the disk.
+	for attempt := 0; a == nil; attempt++ {
+		var missing []string
+		err := s.with(ctx, func() (err error) {
+			a, missing, err = s.take(ctx, from, l, records)
+			return err
+		})
+		if err == nil && a == nil && attempt == 3 {
+			err = behindf("the streams of the load are deleted again and again")
+		}
+		if err == nil && a == nil {
+			err = s.create(ctx, from, missing)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	s.tidy(ctx, from)
+	return a, s.settle(ctx, a)
+}
+
+// take accepts a load, or returns the streams that have to be created first. The caller has the turn.
+func (s *Server) take(
+	ctx context.Context, from *Caller, l *Load, records []aof.Entry,
+) (a *Standing, missing []string, err error) {
+	if l.Life != s.life {
+		return nil, nil, behindf("the server was started again since the sender asked")
+	}
+	now, r := s.now().UTC(), rowOf(from, &l.Greeting)
+	names, known := make([]string, len(l.Streams)), make([]Known, len(l.Streams))
+	items := make([]*item, 0, len(l.Streams)+1)
+	for i := range l.Streams {
+		p := &l.Streams[i]
+		key := keyOf(p.Stream, p.Name)
+		b, lives, err := cmp.Or(s.entries[key], &entry{}).follow(p, now)
+		if err != nil {
+			return nil, nil, err
+		}
+		names[i], known[i].Branches = b.Target(p.Name), []Branch{b.Branch}
+		st, err := s.store.Stream(ctx, names[i])
+		if errors.Is(err, aof.ErrNotFound) {
+			missing, err = append(missing, names[i]), from.Create(p.Name)
+		} else if err == nil {
+			b.Into = st.Info().ID
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		b.Sender, b.Via = r.key(), union(union([]ID{l.Store}, p.Via), b.Via)
+		b.Via = b.Via[:min(len(b.Via), MostVia+1)]
+		items = appendItems(items, key, []*history{b}, lives)
+	}
+	if !s.isReady(ctx) {
+		missing = append(missing, Stream)
+	}
+	if len(missing) > 0 {
+		return nil, missing, nil
+	}
+	r.count(s.rows[r.key()], records, now)
+	room, done := from.Room(ctx)
+	defer done()
+	if err := s.write(room, s.store, append(items, &item{Sender: r}), l.parts(names, records)); err != nil {
+		return nil, nil, err
+	}
+	a = s.standing()
+	a.Streams = known
+	return a, nil, nil
+}
+
+// isReady reports whether Stream exists, and no retention trims it.
+func (s *Server) isReady(ctx context.Context) bool {
+	st, err := s.store.Stream(ctx, Stream)
+	if err != nil {
+		return false
+	}
+	limits, own := st.Retention()
+	return own && limits == aof.Retention{}
+}
+
+// creators is how many streams are created at the same time. They share their syncs.
+const creators = 256
+
+// create creates streams that may exist by now.
+func (s *Server) create(ctx context.Context, from *Caller, names []string) error {
+	for some := range slices.Chunk(names, creators) {
+		var all sync.WaitGroup
+		room, done := from.Room(ctx)
+		errs := make([]error, len(some))
+		for i, name := range some {
+			all.Go(func() { errs[i] = s.createOne(room, name) })
+		}
+		all.Wait()
+		done()
+		var late *aof.UnsettledError
+		if err := cmp.Or(errs...); errors.As(err, &late) { // no record was accepted
+			return fmt.Errorf("create the streams of a sender: %w", late.Err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Server) createOne(ctx context.Context, name string) error {
+	if name != Stream {
+		_, err := s.store.OpenStream(ctx, name, nil)
+		return err
+	}
+	st, err := s.store.OpenStream(ctx, name, &aof.StreamOptions{Retention: &aof.Retention{}})
+	if err != nil || s.isReady(ctx) {
+		return err
+	}
+	return st.SetRetention(ctx, &aof.Retention{})
+}

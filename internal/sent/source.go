@@ -1,0 +1,61 @@
+package sent
+
+import (
+	"context"
+	"iter"
+
+	"github.com/aof2/aof"
+)
+
+// Source is an *aof.Store or an *aof.View.
+type Source interface {
+	End() aof.Position
+	Streams() iter.Seq2[string, aof.StreamInfo]
+}
+
+// Handle is a stream of a Source.
+type Handle struct {
+	ID     ID
+	Bounds aof.Bounds // as of Open
+	Reader func(aof.ReaderOptions) (*aof.Reader, error)
+}
+
+// Open returns a stream of a Source. ErrNotFound: there is none of that name.
+func Open(ctx context.Context, src Source, name string) (Handle, error) {
+	switch src := src.(type) {
+	case *aof.Store:
+		st, err := src.Stream(ctx, name)
+		if err != nil {
+			return Handle{}, err
+		}
+		return Handle{ID(st.Begin().Stream), st.Bounds(), st.Reader}, nil
+	case *aof.View:
+		info, err := src.Stream(name)
+		if err != nil {
+			return Handle{}, err
+		}
+		open := func(o aof.ReaderOptions) (*aof.Reader, error) { return src.Reader(name, o) }
+		r, err := open(aof.ReaderOptions{})
+		if err != nil {
+			return Handle{}, err
+		}
+		id := ID(r.Cursor().Stream)
+		return Handle{id, info.Bounds, open}, r.Close()
+	}
+	return Handle{}, notSource(src)
+}
+
+// ReadAll returns a reader of the streams of a Source.
+func ReadAll(ctx context.Context, src Source, o aof.StoreReaderOptions) (*aof.StoreReader, error) {
+	switch src := src.(type) {
+	case *aof.Store:
+		return src.Reader(ctx, o)
+	case *aof.View:
+		return src.StoreReader(ctx, o)
+	}
+	return nil, notSource(src)
+}
+
+func notSource(src Source) error {
+	return invalidf("a %T is neither an *aof.Store nor an *aof.View", src)
+}
