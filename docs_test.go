@@ -18,14 +18,18 @@ import (
 	"github.com/aof2/aof/test/kit"
 )
 
-// exportedErrors reads errors.go: the sentinels and the error types it declares.
+// exportedErrors returns the sentinels and the error types that the package declares.
 func exportedErrors(t *testing.T) (sentinels, types []string) {
 	t.Helper()
-	f, err := parser.ParseFile(token.NewFileSet(), "errors.go", nil, 0)
-	if err != nil {
-		t.Fatal(err)
+	var decls []ast.Decl
+	for _, name := range []string{"errors.go", "commit_conditions.go"} {
+		f, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		decls = append(decls, f.Decls...)
 	}
-	for _, d := range f.Decls {
+	for _, d := range decls {
 		g, ok := d.(*ast.GenDecl)
 		if !ok {
 			continue
@@ -171,6 +175,7 @@ func TestThePagesShowTheExamplesAsTheyAre(t *testing.T) {
 		t.Fatal(err)
 	}
 	files = append(files, "object/location/example_test.go", "aofcmd/example_test.go", "aofclient/example_queue_test.go") // they link what this package does not
+	files = append(files, "examples/bank/bank.go", "examples/course/school.go")
 	var code strings.Builder
 	for _, name := range files {
 		b, err := os.ReadFile(name)
@@ -179,7 +184,7 @@ func TestThePagesShowTheExamplesAsTheyAre(t *testing.T) {
 		}
 		code.WriteString(bare(string(b)) + "\n")
 	}
-	pages := []string{"docs/embedding.md", "docs/calls.md", "docs/sharing-work.md"}
+	pages := []string{"docs/embedding.md", "docs/calls.md", "docs/sharing-work.md", "docs/commits.md"}
 	for _, page := range pages {
 		b, err := os.ReadFile(page)
 		if err != nil {

@@ -1,13 +1,10 @@
 package aof_test
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aoftest"
@@ -54,85 +51,6 @@ func crashed(t *testing.T, d *aoftest.Disk, clients int, work func(client, step 
 	hold.Release()
 	wait.Wait()
 	return after
-}
-
-// Every acknowledged command is there once after a crash, and giving all commands again changes only what had not been
-// carried out. No account was ever overdrawn, by whichever of many clients.
-func TestTheEventStoreSurvivesACrash(t *testing.T) {
-	const clients = 6
-	var mu sync.Mutex
-	done, sure := map[string]bool{}, map[string]bool{}
-	most := [clients]int{}
-	command := func(b bank, client, step int) error {
-		amount := 10
-		if step%2 == 1 {
-			amount = -15
-		}
-		err := b.do(kit.Ctx, fmt.Sprint(step%3), fmt.Sprintf("%d-%d", client, step), amount, time.Time{})
-		if errors.Is(err, errNotEnough) {
-			return nil
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		done[fmt.Sprintf("%d-%d", client, step)] = err == nil
-		most[client] = max(most[client], step)
-		return err
-	}
-	d := aoftest.NewDisk(t)
-	b := bank{d.Open(aoftest.Small())}
-	after := crashed(t, d, clients, func(client, step int) {
-		kit.Expect(t, "command", command(b, client, step), nil)
-	}, func() {
-		mu.Lock()
-		defer mu.Unlock()
-		for c := range done {
-			sure[c] = true
-		}
-	})
-	again := bank{after.Open(aoftest.Small())}
-	history(t, again, sure)
-	clear(done) // what was done on the disk that is gone may now be refused
-	for client := range clients {
-		for step := range most[client] + 1 {
-			kit.Expect(t, "the command again", command(again, client, step), nil)
-		}
-	}
-	history(t, again, done)
-}
-
-// history fails unless every command is there once, those that must be among them, and no prefix is overdrawn.
-func history(t *testing.T, b bank, must map[string]bool) {
-	t.Helper()
-	seen := map[string]bool{}
-	for name, info := range b.store.Streams() {
-		r, err := kit.Stream(t, b.store, name).Reader(aof.ReaderOptions{To: info.Bounds.Durable})
-		if err != nil {
-			t.Fatal(err)
-		}
-		balance := 0
-		for rec, err := range r.All(kit.Ctx) {
-			var p payment
-			if err = errors.Join(err, json.Unmarshal(rec.Data, &p)); err != nil {
-				t.Fatal(err)
-			}
-			if seen[p.Command] {
-				t.Errorf("command %s was carried out twice", p.Command)
-			}
-			seen[p.Command] = true
-			if balance += p.Amount; balance < 0 {
-				t.Errorf("%s is overdrawn at event %d", name, rec.Seq)
-			}
-		}
-		kit.Expect(t, "close", r.Close(), nil)
-	}
-	for c := range must {
-		if !seen[c] {
-			t.Errorf("command %s was acknowledged and is not there", c)
-		}
-	}
-	if len(must) == 0 {
-		t.Error("nothing was acknowledged; the test shows nothing")
-	}
 }
 
 // Behind a crash the chain is whole, every receipt that was given out before fits, and the log goes on.

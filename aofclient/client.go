@@ -86,6 +86,9 @@ type Options struct {
 	// put back from an older copy, the next append returns an *aof.MismatchError that is also aof.ErrDiverged, and nothing is appended. It says so
 	// once: the append after it goes on behind what the server has. A stream that somebody else has deleted and made again is told in the same way.
 	// What the client remembers ends with it, so a program that was restarted is not told.
+	//
+	// A commit takes turns with the appends to its streams, and is not sent again because of this option: see
+	// [Client.Commit]. If its receipt shows that the server has less, the next append says so.
 	SoleWriter bool
 	// Logger hears once when the server is not reached any more (Warn) and once when it is again (Info), however many calls and readers wait for
 	// it. It also hears when the server begins to refuse something for now, because it is busy (Warn), and of each attempt that is repeated (Debug).
@@ -255,6 +258,6 @@ func (c *Client) urlOf(path string) *url.URL {
 func newStream(c *Client, name string) *Stream {
 	path := "/v1/streams/" + wire.PathName(name)
 	st := &Stream{c: c, name: name, url: c.urlOf(path), records: c.urlOf(path + "/records")}
-	st.lane.st, st.lane.most = st, mostFreight
+	st.lane.st, st.lane.most, st.lane.turn = st, mostFreight, make(chan struct{}, 1)
 	return st
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // AnswerError is what a server answered instead of doing what it was asked for. If the store refused, it wraps the error of package aof that
@@ -28,6 +29,8 @@ type AnswerError struct {
 
 	err   error
 	first aof.Seq // the oldest record, if a conditional append cannot be compared with the stream any more
+
+	parts []wire.PartReceipt // of a commit that is unsettled
 }
 
 func (e *AnswerError) Error() string { return "aof: " + e.Detail }
@@ -41,13 +44,16 @@ func (e *AnswerError) Unwrap() error { return e.err }
 // It matches aof.ErrUnsettled, and errors.As finds an *aof.UnsettledError in it, as in the errors of package aof after which records must not
 // be appended again.
 type LostError struct {
-	Stream string
+	Stream string // "" for a commit
 	// First and Last are the records that the append would have made, if ExpectNext says which; else 0.
 	First, Last aof.Seq
 	Err         error // what happened to the answer
 }
 
 func (e *LostError) Error() string {
+	if e.Stream == "" {
+		return fmt.Sprintf("aof: the request may have been carried out or not, because the answer was lost: %v", e.Err)
+	}
 	if e.First != 0 {
 		return fmt.Sprintf("aof: stream %q: records %d..%d may have been appended or not, because the answer was lost: %v", e.Stream, e.First, e.Last, e.Err)
 	}
@@ -72,14 +78,15 @@ func (e *LostError) Unwrap() error { return e.Err }
 // behindError is a MismatchError and a DivergedError: the server lacks records that it had acknowledged to this client.
 type behindError struct {
 	aof.MismatchError
-	known aof.Seq // the last of those records
+	known  aof.Seq // the last of those records
+	goesOn aof.Seq // the server's next record; beyond Next if a commit has appended since
 }
 
 func (e *behindError) Error() string { return fmt.Sprintf("aof: stream %q: %s", e.Stream, e.why()) }
 
 func (e *behindError) why() string {
 	return fmt.Sprintf("the server lacks records %d..%d, which it had acknowledged to this client: another machine took over without them, its store was put back from an older copy, or the stream was deleted and made again. Nothing was appended; the next append goes on at record %d",
-		e.Next, e.known, e.Next)
+		e.Next, e.known, e.goesOn)
 }
 
 // Unwrap is what errors.Is and errors.As find.
@@ -176,6 +183,9 @@ type problem struct {
 	Backlog int64    `json:"backlog"`
 	File    string   `json:"file"`
 	Offset  int64    `json:"offset"`
+
+	Failed []wire.FailedCondition `json:"failed"`
+	Parts  []wire.PartReceipt     `json:"parts"`
 }
 
 // refusal is what an answer other than success means.
@@ -190,6 +200,9 @@ func refusal(rq *request, res *http.Response) *failure {
 			}
 			if rq.bucket && (p.Kind == "no-route" || strings.HasPrefix(p.Detail, "there is no parameter ")) {
 				p.Kind, p.Detail = "invalid", "the server is too old to say what its bucket has: upgrade it"
+			}
+			if rq.commit != nil && p.Kind == "no-route" {
+				p.Kind, p.Detail = "invalid", "the server is too old for commits: upgrade it"
 			}
 			f := rq.refused(&p)
 			f.after = after
@@ -258,7 +271,7 @@ func foreign(rq *request, res *http.Response) error {
 
 // refused is a problem that the server has told of.
 func (rq *request) refused(p *problem) *failure {
-	e := &AnswerError{Status: p.Status, Kind: p.Kind, Detail: p.Detail, err: rq.typed(p)}
+	e := &AnswerError{Status: p.Status, Kind: p.Kind, Detail: p.Detail, err: rq.typed(p), parts: p.Parts}
 	f := &failure{err: e, passes: p.Retry, reached: true}
 	switch p.Kind {
 	case "starting", "closing", "not-leader":
@@ -287,6 +300,9 @@ func (rq *request) typed(p *problem) error {
 	case "unsettled":
 		return &aof.UnsettledError{First: p.First, Last: p.Last, Err: errors.New(p.Why)}
 	case "mismatch":
+		if rq.commit != nil {
+			return conditionError(rq.commit, p.Failed)
+		}
 		return &aof.MismatchError{Stream: rq.stream, Expected: rq.expect, Next: p.Next}
 	case "trimmed":
 		return &aof.TrimmedError{First: p.First}

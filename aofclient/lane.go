@@ -30,6 +30,8 @@ const (
 // all records of a request are there or none, so each append is as whole as it was asked for.
 type lane struct {
 	st *Stream
+	// turn is full while a flight or a commit appends to the stream, for Options.SoleWriter.
+	turn chan struct{}
 
 	mu      sync.Mutex
 	flights int
@@ -42,6 +44,8 @@ type lane struct {
 	next aof.Seq
 	// known is the last record that is known to be durable, for Options.SoleWriter: a server that has less went back.
 	known aof.Seq
+	// untold is a loss of acknowledged records that a commit has shown. The next append returns it.
+	untold *behindError
 	// open are the appends that wait for the bucket, and are repeated at the next leader of a pair.
 	open []*load
 }
@@ -197,6 +201,13 @@ func (f *flight) fly() {
 	c := ln.st.c
 	defer c.calls.Done()
 	defer f.cancel(nil)
+	if c.o.SoleWriter {
+		if err := ln.takeTurn(f.ctx); err != nil {
+			f.land(0, err)
+			return
+		}
+		defer ln.endTurn()
+	}
 	for {
 		if err := f.learn(); err != nil {
 			f.land(0, err)
@@ -240,8 +251,12 @@ const never = aof.Seq(math.MaxInt64)
 func (f *flight) learn() error {
 	ln := f.lane
 	ln.mu.Lock()
-	expect, next := f.loads[0].expect, ln.next
+	expect, next, untold := f.loads[0].expect, ln.next, ln.untold
+	ln.untold = nil
 	ln.mu.Unlock()
+	if untold != nil {
+		return untold
+	}
 	known := next != 0 && (expect == 0 || expect == next)
 	if !ln.st.c.o.SoleWriter {
 		known = expect != 0 || ln.st.c.link.state.Load().sure()
@@ -283,7 +298,7 @@ func (ln *lane) learned(refused *aof.MismatchError) error {
 	if refused.Next > ln.known {
 		return nil
 	}
-	err := &behindError{MismatchError: *refused, known: ln.known}
+	err := &behindError{MismatchError: *refused, goesOn: refused.Next, known: ln.known}
 	if err.Expected == 0 {
 		err.Expected = ln.known + 1
 	}
@@ -295,7 +310,7 @@ func (ln *lane) learned(refused *aof.MismatchError) error {
 func (ln *lane) forget() {
 	ln.mu.Lock()
 	defer ln.mu.Unlock()
-	ln.next, ln.known = 0, 0
+	ln.next, ln.known, ln.untold = 0, 0, nil
 }
 
 // request is what the flight asks for. counted says that the client has counted which seq is next, and not the caller.
@@ -446,6 +461,7 @@ func (f *flight) share(at aof.Seq, err error) {
 	switch {
 	case errors.Is(err, aof.ErrUnsettled):
 		f.lane.next = 0
+	case errors.As(err, new(*behindError)): // the lane has learned which record is next
 	case errors.As(err, &other):
 		f.lane.next = other.Next
 	case errors.Is(err, aof.ErrNotFound):

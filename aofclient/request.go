@@ -42,6 +42,7 @@ type request struct {
 	prompt  bool     // its answer begins at once, and lasts until hangUp
 	waits   bool     // for what comes. While the server is not reached it does not, so that the answer tells when that is back
 	hangUp  context.CancelFunc
+	commit  *aof.Commit                // that it carries; nil is none
 	leave   func()                     // ends the attempt at a machine of a pair
 	trouble *atomic.Pointer[string]    // what went wrong last, for whoever stops waiting; nil if nobody does
 	take    func(*http.Response) error // reads an answer that is no refusal

@@ -42,12 +42,9 @@ func (c *Client) create(ctx context.Context, name string, o *aof.StreamOptions, 
 	rq := &request{stream: name, method: http.MethodPut, url: with(st.url, query), changes: true, again: query == nil}
 	if o != nil {
 		ask := struct {
-			Metadata  []byte  `json:"metadata_base64,omitempty"`
-			Retention *limits `json:"retention,omitempty"`
-		}{Metadata: o.Metadata}
-		if o.Retention != nil {
-			ask.Retention = limitsOf(o.Retention)
-		}
+			Metadata  []byte         `json:"metadata_base64,omitempty"`
+			Retention *wire.LimitsIn `json:"retention,omitempty"`
+		}{o.Metadata, wire.OfRetention(o.Retention)}
 		if err := rq.asks(&ask); err != nil {
 			return nil, err
 		}
@@ -159,26 +156,11 @@ func (st *Stream) SetRetention(ctx context.Context, r *aof.Retention) error {
 	rq := &request{stream: st.name, method: http.MethodDelete, url: st.retention(), changes: true, again: true}
 	if r != nil {
 		rq.method = http.MethodPut
-		if err := rq.asks(limitsOf(r)); err != nil {
+		if err := rq.asks(wire.OfRetention(r)); err != nil {
 			return err
 		}
 	}
 	return st.c.call(ctx, rq, nil)
-}
-
-// limits are those of a stream as the server takes them.
-type limits struct {
-	MaxAge     string `json:"max_age,omitempty"`
-	MaxBytes   int64  `json:"max_bytes,omitempty"`
-	MaxRecords int64  `json:"max_records,omitempty"`
-}
-
-func limitsOf(r *aof.Retention) *limits {
-	l := &limits{MaxBytes: r.MaxBytes, MaxRecords: r.MaxRecords}
-	if r.MaxAge != 0 {
-		l.MaxAge = r.MaxAge.String()
-	}
-	return l
 }
 
 // asks gives the request a body of JSON.

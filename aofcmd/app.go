@@ -121,9 +121,9 @@ With --bucket URL, the verbs cat, ls, info, segments and verify read the records
 store has uploaded there, on any machine and while the store goes on. They need no
 directory, and only the right to read the bucket.
 
-These verbs need the store for themselves: append, cat, seal, upload, hydrate, evict,
-trim, retention run, retention set, rm, forget, mend, kept append and serve. While aof serve
-has it open, all but serve work as well, through the server. The verbs ls, info,
+These verbs need the store for themselves: append, commit, cat, seal, upload, hydrate,
+evict, trim, retention run, retention set, rm, forget, mend, kept append and serve. While
+aof serve has it open, all but serve work as well, through the server. The verbs ls, info,
 segments, verify, backup, journal, retention show, retention plan, cat --read-only and cat -f
 only look. They take no lock, so they work alongside a running program and on a read-only
 disk, and show the state at the moment they start. So does cat where the program that has the
@@ -182,7 +182,7 @@ func (a *app) rootCommand() *cobra.Command {
 		}
 	}
 	root.AddCommand(
-		a.appendCommand(), a.catCommand(),
+		a.appendCommand(), commitCommand(a), a.catCommand(),
 		a.lsCommand(), a.infoCommand(), a.topCommand(), a.segmentsCommand(), a.verifyCommand(), a.journalCommand(),
 		a.sealCommand(), a.trimCommand(), a.retentionCommand(), a.rmCommand(), a.forgetCommand(),
 		a.uploadCommand(), a.hydrateCommand(), a.evictCommand(), a.backupCommand(), a.mendCommand(), a.restoreCommand(), a.probeCommand(),

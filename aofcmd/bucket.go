@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"strings"
 	"sync/atomic"
 
 	"github.com/aof2/aof"
@@ -56,6 +57,7 @@ func bucketFailure(what string, err error, do string) error {
 type storeWatch struct {
 	told     func(aof.Event)
 	upgraded atomic.Bool
+	commits  atomic.Bool // the store got its first commit, which may be in a store that this version made
 	fenced   atomic.Pointer[aof.Event]
 	moved    atomic.Pointer[aof.Event]
 }
@@ -63,7 +65,11 @@ type storeWatch struct {
 func (w *storeWatch) event(e aof.Event) {
 	switch e.Kind {
 	case aof.EventUpgraded:
-		w.upgraded.Store(true)
+		if strings.Contains(e.Detail, "first commit") {
+			w.commits.Store(true)
+		} else {
+			w.upgraded.Store(true)
+		}
 	case aof.EventFenced:
 		w.fenced.Store(&e)
 	case aof.EventMoved:
@@ -78,6 +84,8 @@ func (w *storeWatch) event(e aof.Event) {
 func noteUpgrade(note noter, w *storeWatch) {
 	if w.upgraded.Load() {
 		note("an earlier version of aof wrote this store, and now it has a newer format, which versions before this one cannot open. The way back is a backup made before that")
+	} else if w.commits.Load() {
+		note("this is the store's first commit, so versions of aof without commits cannot open it any more")
 	}
 }
 

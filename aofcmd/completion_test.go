@@ -96,7 +96,7 @@ func TestVerbsAndFlagsAreOffered(t *testing.T) {
 		want  []string
 	}{
 		{[]string{"se"}, []string{"seal", "segments"}},
-		{[]string{"help", ""}, []string{"append", "backup", "bench", "cat", "completion"}},
+		{[]string{"help", ""}, []string{"append", "backup", "bench", "cat", "commit", "completion"}},
 		{[]string{"cat", "--format", ""}, []string{"raw", "json"}},
 		{[]string{"append", "--when-full", ""}, []string{"fail", "wait"}},
 		{[]string{"append", "--hot-budget", ""}, nil},

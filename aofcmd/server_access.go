@@ -34,6 +34,7 @@ type awayRule struct {
 // name a file: nothing that is typed on another machine reads or writes files of this one, but for what the store does by itself.
 var awayRules = map[string]awayRule{
 	"append":    {needs: ofStream(aofhttp.Append), texts: []string{"delimiter"}}, // and aofhttp.Create where it makes the stream
+	"commit":    {needs: ofStore(0)},                                             // POST /v1/commits checks the rights
 	"cat":       {needs: ofStreams},
 	"ls":        {needs: ofStore(0)}, // it shows those streams that there is a right for
 	"info":      {needs: ofStreamOrStore(aofhttp.Read)},

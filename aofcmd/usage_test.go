@@ -118,6 +118,7 @@ func keys(t reflect.Type) (names []string) {
 func TestTheHelpShowsEveryKeyOfTheJSON(t *testing.T) {
 	c := newCLI(t)
 	for verb, reports := range map[string][]any{
+		"commit": {commitReport{}, wire.FailedCondition{}, wire.Condition{}},
 		"append": {wire.Appended{}}, "cat": {wire.Record{}}, "ls": {lsReport{}, wire.Stream{}}, "info": {infoReport{}, paceReport{}, storeReport{}, tiersReport{}, queuesReport{}, wire.Queue{}},
 		"segments": {segmentsReport{}, diskReport{}, fileReport{}, packReport{}, runReport{}}, "verify": {verifyReport{}, wire.Damage{}}, "journal": {decisionLine{}, journalReport{}, snapshotReport{}},
 		"seal": {sealReport{}}, "upload": {uploadReport{}}, "probe": {probeReport{}}, "restore": {restoreReport{}, restoredStream{}, missingObject{}}, "trim": {trimReport{}}, "retention": {retentionShown{}, limitsReport{}, retentionReport{}, expiryReport{}, wire.Held{}}, "rm": {rmReport{}}, "version": {versionReport{}},

@@ -255,19 +255,24 @@ func (c *call) askAppend() (ask appendAsk, err error) {
 	if ask.repeat && !given {
 		return ask, problem("invalid", "repeat=true needs expect_next: it says which records this may repeat")
 	}
+	ask.ack, ask.wait, err = askAck(c)
+	return ask, err
+}
+
+// askAck reads when a request is to be answered, and how long it waits for the bucket.
+func askAck(c *call) (level aof.Ack, wait time.Duration, err error) {
 	switch ack := c.query.Get("ack"); strings.ToLower(ack) {
 	case "", "durable":
 	case "accepted":
-		ask.ack = aof.AckAccepted
+		level = aof.AckAccepted
 	case "bucket":
-		ask.ack = aof.AckBucket
-		ask.wait, err = askWait(c, uploadWait)
-		return ask, cmp.Or(err, c.h.checkAckBucket())
+		wait, err = askWait(c, uploadWait)
+		return aof.AckBucket, wait, cmp.Or(err, c.h.checkAckBucket())
 	default:
-		return ask, problem("invalid", "ack is durable, accepted or bucket, not %.40q", ack)
+		return 0, 0, problem("invalid", "ack is durable, accepted or bucket, not %.40q", ack)
 	}
 	if c.query.Has("wait") {
-		return ask, problem("invalid", "wait says how long to wait for the bucket, and goes only with ack=bucket")
+		return 0, 0, problem("invalid", "wait says how long to wait for the bucket, and goes only with ack=bucket")
 	}
-	return ask, nil
+	return level, 0, nil
 }

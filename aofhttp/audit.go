@@ -34,15 +34,7 @@ func (c *call) serve() error {
 			return err
 		}
 	}
-	who := []slog.Attr{
-		slog.String("method", c.r.Method), slog.String("route", c.route.pattern), slog.String("caller", c.caller.Name), slog.String("from", c.from()),
-	}
-	if c.name != "" {
-		who = append(who, slog.String("stream", c.name))
-	}
-	if query := c.r.URL.RawQuery; query != "" {
-		who = append(who, slog.String("query", cutText(query)))
-	}
+	who := whoAsks(c, c.name)
 	if len(asked) > 0 {
 		who = append(who, slog.String("settings", cutText(string(asked))))
 	}
@@ -50,6 +42,20 @@ func (c *call) serve() error {
 		err := c.route.serve(c)
 		return c.result(err), err
 	})
+}
+
+// whoAsks describes a request about a stream for the log. "" is no stream.
+func whoAsks(c *call, stream string) []slog.Attr {
+	who := []slog.Attr{
+		slog.String("method", c.r.Method), slog.String("route", c.route.pattern), slog.String("caller", c.caller.Name), slog.String("from", c.from()),
+	}
+	if stream != "" {
+		who = append(who, slog.String("stream", stream))
+	}
+	if query := c.r.URL.RawQuery; query != "" {
+		who = append(who, slog.String("query", cutText(query)))
+	}
+	return who
 }
 
 // audit does something, and says so in the log: before as well, if both is true.

@@ -76,9 +76,10 @@ func waitInBucket(c *call) error {
 }
 
 // lifeOf is a word that changes whenever a seq of the stream may have come to name another record.
-func (h *Handler) lifeOf(st *aof.Stream) string {
-	return fmt.Sprintf("%s-%x", h.life, st.Begin().Stream)
-}
+func (h *Handler) lifeOf(st *aof.Stream) string { return h.lifeOfStream(st.Begin().Stream) }
+
+// lifeOfStream is lifeOf for the stream with this Cursor.Stream.
+func (h *Handler) lifeOfStream(stream uint64) string { return fmt.Sprintf("%s-%x", h.life, stream) }
 
 // awaitBucket waits until the bucket has the durable records first to last of one batch. status is 0 if it has them.
 func awaitBucket(c *call, st *aof.Stream, first, last aof.Seq, wait time.Duration) (_ bucketAnswer, status int) {
@@ -89,6 +90,13 @@ func awaitBucket(c *call, st *aof.Stream, first, last aof.Seq, wait time.Duratio
 	if err == nil {
 		return bucketAnswer{InBucket: new(true)}, 0
 	}
+	answer, status := notInBucket(c, first, last, err)
+	answer.Life = c.h.lifeOf(st)
+	return answer, status
+}
+
+// notInBucket is the answer about durable records whose wait for the bucket has ended with err.
+func notInBucket(c *call, first, last aof.Seq, err error) (_ bucketAnswer, status int) {
 	if early := (*aof.UnsettledError)(nil); errors.As(err, &early) {
 		err = early.Err
 	}
@@ -106,7 +114,7 @@ func awaitBucket(c *call, st *aof.Stream, first, last aof.Seq, wait time.Duratio
 	early := &aof.UnsettledError{First: first, Last: last, Durable: true, Err: err}
 	p.Type, p.Title, p.Status, p.Retry = c.prefix()+"/problems/"+k.name, k.title, k.status, false
 	p.Detail = strings.TrimPrefix(early.Error(), "aof: ")
-	return bucketAnswer{InBucket: new(false), Problem: &p, Life: c.h.lifeOf(st)}, k.status
+	return bucketAnswer{InBucket: new(false), Problem: &p}, k.status
 }
 
 // bucketHas is WaitInBucket for a batch, and ends with the server. Such waits get half of the requests that one caller

@@ -72,7 +72,7 @@ var abouts = map[string]about{
 	"GET /v1/streams/{stream}/records/{seq}": {"The bytes of one record.", 200, anyBytes, nil},
 	"POST /v1/streams/{stream}/trim":         {"Remove the records before one of them.", 200, trimAnswer{}, trimAsk{}},
 	"GET /v1/streams/{stream}/retention":     {"The limits of a stream.", 200, wire.Limits{}, nil},
-	"PUT /v1/streams/{stream}/retention":     {"Give a stream limits of its own.", 200, wire.Limits{}, limitsIn{}},
+	"PUT /v1/streams/{stream}/retention":     {"Give a stream limits of its own.", 200, wire.Limits{}, wire.LimitsIn{}},
 	"DELETE /v1/streams/{stream}/retention":  {"Give a stream the limits of the store again.", 200, wire.Limits{}, nil},
 	"GET /v1/streams/{stream}/places":        {"Where the records of a stream are, from the oldest to the newest.", 200, wire.Places{}, nil},
 	"POST /v1/streams/{stream}/hydrate":      {"Bring records back from the bucket to the disk.", 200, line[wire.Hydrated]{}, span{}},
@@ -94,6 +94,11 @@ var abouts = map[string]about{
 	"POST /v1/sent/cursors": {"Say how far the server has streams of a sender.", 200, sent.Standing{}, sent.Question{}},
 	"POST /v1/sent/records": {"Take the next records of a sender.", 200, sent.Standing{}, media(sent.TypeLoad)},
 	"GET /v1/senders":       {"The stores that send to this one.", 200, sendersAnswer{}, nil},
+
+	"POST /v1/commits": {
+		"Append to several streams, all or nothing, if all conditions hold. A condition needs the right read, " +
+			"and a part that makes its stream the right create.", 201, committed{}, wire.Commit{},
+	},
 }
 
 // also has the other statuses of good answers. Behind 204 there is no body.
@@ -102,6 +107,7 @@ var also = map[string][]int{
 	"POST /v1/streams/{stream}/records": {http.StatusOK, http.StatusAccepted},
 	"GET /v1/streams/{stream}/records":  {http.StatusNoContent},
 	"GET /v1/records":                   {http.StatusNoContent},
+	"POST /v1/commits":                  {http.StatusAccepted},
 
 	"GET /v1/streams/{stream}/records/{seq}/bucket": {http.StatusAccepted},
 }
@@ -299,6 +305,9 @@ func (s *schemas) of(t reflect.Type) object {
 	case reflect.Map:
 		return object{"type": "object"}
 	case reflect.Slice:
+		if t == reflect.TypeFor[wire.Headers]() {
+			return object{"type": "object", "additionalProperties": object{"type": "string"}}
+		}
 		if t.Elem().Kind() == reflect.Uint8 {
 			return object{"type": "string", "contentEncoding": "base64"}
 		}
@@ -359,8 +368,8 @@ type (
 		Limits wire.Limits `json:"limits"`
 	}
 	createAsk struct {
-		Metadata  []byte    `json:"metadata_base64,omitempty"`
-		Retention *limitsIn `json:"retention,omitempty"`
+		Metadata  []byte         `json:"metadata_base64,omitempty"`
+		Retention *wire.LimitsIn `json:"retention,omitempty"`
 	}
 	trimAsk struct {
 		Before aof.Seq `json:"before"`

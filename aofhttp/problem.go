@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // Problem is the answer to a request that did not get what it asked for, as RFC 9457 describes it. It is an error, which an
@@ -33,6 +34,9 @@ type Problem struct {
 	Stream string   `json:"stream,omitempty"` // that has the damaged records
 	Limit  int64    `json:"limit,omitempty"`  // that was exceeded
 	Pinned []string `json:"pinned,omitempty"` // streams to be trimmed for more room
+
+	Failed []wire.FailedCondition `json:"failed,omitempty"` // every condition that has refused a commit
+	Parts  []wire.PartReceipt     `json:"parts,omitempty"`  // of a commit that is accepted, and not known to be durable
 
 	Leader string `json:"leader,omitempty"` // the address of the machine of a pair that takes changes
 
@@ -156,6 +160,7 @@ func (p *Problem) tell(err error) {
 	var (
 		unsettled *aof.UnsettledError
 		mismatch  *aof.MismatchError
+		failed    *aof.ConditionError
 		trimmed   *aof.TrimmedError
 		corrupt   *aof.CorruptError
 		elsewhere *aof.NotLocalError
@@ -168,6 +173,8 @@ func (p *Problem) tell(err error) {
 		if unsettled.Err != nil {
 			p.Why = unsettled.Err.Error()
 		}
+	case errors.As(err, &failed):
+		p.Failed = wire.OfFailed(failed)
 	case errors.As(err, &mismatch):
 		p.Next = mismatch.Next
 	case errors.As(err, &trimmed):

@@ -2,13 +2,11 @@ package aofhttp
 
 import (
 	"encoding/base64"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/wire"
@@ -38,6 +36,10 @@ var routes = prepared([]route{
 	{method: http.MethodGet, pattern: "/problems/{kind}", open: true, serve: (*call).explain},
 	{method: http.MethodGet, pattern: "/metrics", right: Metrics, serve: (*call).metrics},
 	{method: http.MethodPost, pattern: "/v1/command", right: List, each: true, talks: true, serve: (*call).command},
+	{
+		method: http.MethodPost, pattern: "/v1/commits", right: Append, each: true,
+		params: []string{"ack", "wait"}, serve: serveCommit,
+	},
 	{method: http.MethodGet, pattern: "/v1/streams", right: List, each: true, params: []string{"prefix", "after", "limit", "sort", "contains", "skip"}, serve: (*call).list},
 	{method: http.MethodGet, pattern: "/v1/records", right: Read, each: true, params: readAllParams, serve: (*call).readAll},
 	{method: http.MethodPut, pattern: "/v1/streams/{stream}", right: Create, params: []string{"new"}, serve: (*call).create},
@@ -181,22 +183,8 @@ func parseName(part string) (name string, err error) {
 			return "", problem("invalid", "the name %.300q can be changed on its way to the server; write it as %s in the path", name, PathName(name))
 		}
 	}
-	if why := checkName(name); why != "" {
+	if why := wire.CheckName(name); why != "" {
 		return "", problem("invalid", "%s", why)
 	}
 	return name, nil
-}
-
-func checkName(name string) (why string) {
-	switch {
-	case name == "":
-		return "the name of the stream is empty"
-	case len(name) > aof.MaxStreamName:
-		return fmt.Sprintf("the name of the stream has %d bytes, more than %d", len(name), aof.MaxStreamName)
-	case !utf8.ValidString(name):
-		return fmt.Sprintf("the name %q is not valid UTF-8", name)
-	case strings.IndexByte(name, 0) >= 0:
-		return fmt.Sprintf("the name %q contains NUL", name)
-	}
-	return ""
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/sent"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // This file has the routes for stores that send their records here. Package sent has the protocol.
@@ -33,7 +34,7 @@ const whyNotCursors = `. The server keeps the cursors of its senders in that str
 func senderOf(c *call) *sent.Caller {
 	may := func(right Right) func(string) error {
 		return func(stream string) error {
-			if why := checkName(stream); why != "" {
+			if why := wire.CheckName(stream); why != "" {
 				return problem("invalid", "%s", why)
 			}
 			return c.may(right, stream)

@@ -5,14 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"math"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/aof2/aof"
-	"github.com/aof2/aof/internal/human"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -121,8 +119,8 @@ func (c *call) create() error {
 		return c.answer(http.StatusOK, describing(st.Info()))
 	}
 	var ask struct {
-		Metadata  []byte    `json:"metadata_base64"`
-		Retention *limitsIn `json:"retention"`
+		Metadata  []byte         `json:"metadata_base64"`
+		Retention *wire.LimitsIn `json:"retention"`
 	}
 	if err := c.settings(&ask); err != nil {
 		return err
@@ -132,7 +130,7 @@ func (c *call) create() error {
 	}
 	o := aof.StreamOptions{Metadata: ask.Metadata}
 	if ask.Retention != nil {
-		r, err := ask.Retention.retention()
+		r, err := retentionOf(ask.Retention)
 		if err != nil {
 			return err
 		}
@@ -219,11 +217,11 @@ func (c *call) showRetention() error {
 func (c *call) setRetention() error {
 	var limits *aof.Retention
 	if c.r.Method == http.MethodPut {
-		var ask limitsIn
+		var ask wire.LimitsIn
 		if err := c.settings(&ask); err != nil {
 			return err
 		}
-		r, err := ask.retention()
+		r, err := retentionOf(&ask)
 		if err != nil {
 			return err
 		}
@@ -240,31 +238,11 @@ func (c *call) setRetention() error {
 	return c.answer(http.StatusOK, wire.OfLimits(r, own))
 }
 
-// limitsIn are limits as clients write them: as people do, or as wire.Limits has them.
-type limitsIn struct {
-	MaxAge     string   `json:"max_age"` // such as 30d or 12h
-	Seconds    *float64 `json:"max_age_seconds"`
-	MaxBytes   int64    `json:"max_bytes"`
-	MaxRecords int64    `json:"max_records"`
-	Own        bool     `json:"own"` // as it was read; a stream that is given limits has its own
-}
-
-func (l *limitsIn) retention() (aof.Retention, error) {
-	r := aof.Retention{MaxBytes: l.MaxBytes, MaxRecords: l.MaxRecords}
-	switch {
-	case l.MaxAge != "" && l.Seconds != nil:
-		return r, problem("invalid", "give max_age or max_age_seconds, and not both")
-	case l.MaxAge != "":
-		age, ok := human.ParseAge(l.MaxAge)
-		if !ok {
-			return r, problem("invalid", "max_age is an age such as 12h or 30d, not %.40q", l.MaxAge)
-		}
-		r.MaxAge = age
-	case l.Seconds != nil:
-		if *l.Seconds < 0 || *l.Seconds >= aof.Forever.Seconds() {
-			return r, problem("invalid", "max_age_seconds cannot be %v", *l.Seconds)
-		}
-		r.MaxAge = time.Duration(math.Round(*l.Seconds*1e6)) * time.Microsecond // what is no whole number of milliseconds is refused
+// retentionOf reads limits from a request.
+func retentionOf(l *wire.LimitsIn) (aof.Retention, error) {
+	r, err := l.Retention()
+	if err != nil {
+		return r, problem("invalid", "%v", err)
 	}
 	return r, nil
 }

@@ -2,9 +2,13 @@ package wire
 
 import (
 	"encoding/base64"
+	"fmt"
 	"net/url"
 	"strings"
 	"unicode"
+	"unicode/utf8"
+
+	"github.com/aof2/aof"
 )
 
 // PathName is the name of a stream as it stands in a path: percent-encoded, or "~" and the unpadded base64url of its bytes if it does not
@@ -20,4 +24,19 @@ func PathName(name string) string {
 func Travels(name string) bool {
 	return name != "." && name != ".." && !strings.HasPrefix(name, "~") &&
 		!strings.ContainsFunc(name, func(r rune) bool { return r == '/' || r == '\\' || r == '%' || unicode.IsControl(r) })
+}
+
+// CheckName says why no stream can have that name, or returns "".
+func CheckName(name string) (why string) {
+	switch {
+	case name == "":
+		return "the name of the stream is empty"
+	case len(name) > aof.MaxStreamName:
+		return fmt.Sprintf("the name of the stream has %d bytes, more than %d", len(name), aof.MaxStreamName)
+	case !utf8.ValidString(name):
+		return fmt.Sprintf("the name %q is not valid UTF-8", name)
+	case strings.IndexByte(name, 0) >= 0:
+		return fmt.Sprintf("the name %q contains NUL", name)
+	}
+	return ""
 }

@@ -26,6 +26,7 @@ var SomeErrors = []SomeError{
 	{&aof.FullError{Err: errors.New("no room")}, aof.ErrFull, nil, "no room"},
 	{&aof.TrimmedError{First: 7}, aof.ErrTrimmed, nil, "7"},
 	{&aof.MismatchError{Stream: "s", Expected: 3, Next: 9}, aof.ErrMismatch, nil, "expected record 3 to be the next one, but that is 9"},
+	{&aof.ConditionError{Failed: make([]aof.FailedCondition, 1)}, aof.ErrMismatch, nil, "does not exist"},
 	{&aof.DivergedError{Stream: "s", Seq: 3, Why: "because"}, aof.ErrDiverged, nil, "record 3: because"},
 	{&aof.NotLocalError{Stream: "s", First: 3, Last: 4}, aof.ErrNotLocal, nil, "records 3..4"},
 	{&aof.LockedError{Dir: "d", Holder: "pid 1"}, aof.ErrLocked, nil, "pid 1"},

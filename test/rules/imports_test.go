@@ -25,6 +25,9 @@ var importTable = map[string]row{
 	"internal/drill": {code: []string{".", "aofclient", "internal/human", "object"}},
 	"internal/human": {},
 
+	"examples/bank":   {code: []string{"."}, tests: []string{"aoftest"}},
+	"examples/course": {code: []string{"."}, tests: []string{"aoftest"}},
+
 	// The parts of the command.
 	"internal/follow": {code: []string{
 		".", "internal/fsys", "internal/human", "internal/logfile", "internal/records", "golang.org/x/sys/",
@@ -52,7 +55,7 @@ var importTable = map[string]row{
 	"aofprom":           {code: []string{".", "aofhttp", "internal/wire", "github.com/prometheus/client_golang/"}, tests: []string{"aoftest", "internal/metric", "object/objecttest", "github.com/prometheus/client_model/go"}},
 	"internal/logfile":  {code: []string{"github.com/klauspost/compress/zstd"}},
 	"internal/sent":     {code: []string{".", "internal/ctxerr"}, tests: []string{"aoftest", "object/objecttest"}},
-	"internal/wire":     {code: []string{"."}},
+	"internal/wire":     {code: []string{".", "internal/human"}},
 	"aoftest":           {code: []string{".", "internal/notes", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
 	"": {
 		code: []string{

@@ -1,0 +1,213 @@
+package aofclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/ctxerr"
+	"github.com/aof2/aof/internal/wire"
+)
+
+// Commit is [aof.Store.Commit] at the server: it appends all parts or none, if all conditions hold. The token needs the
+// right to read the stream of each condition, to append to that of each part, and to create the missing ones.
+//
+// An *aof.ConditionError names the conditions that failed. An *aof.UnsettledError comes with the receipt. A *LostError
+// comes without one: the commit may have been applied, so read its streams before you send it again. After any other
+// error, nothing was appended. aof.ErrInvalid also says that the server is too old for commits.
+//
+// A commit whose answer was lost is sent again only if it has a condition with After on a stream that it appends to.
+// Such a condition never holds twice. If the second attempt is refused, the error is a *LostError all the same, because
+// the first one may be the cause. Options.SoleWriter changes nothing of this.
+//
+// The records travel in base64, so the server's limit for a body is reached at three quarters of its bytes.
+func (c *Client) Commit(ctx context.Context, commit *aof.Commit) (aof.Receipt, error) {
+	rq, err := commitRequest(c, commit)
+	if err != nil {
+		return aof.Receipt{}, err
+	}
+	var done struct {
+		Parts []wire.PartReceipt `json:"parts"`
+		bucketAnswer
+	}
+	receipt, err := inTurn(ctx, c, commit, func() (aof.Receipt, error) {
+		// A proxy that does not reach its server would leave one commit after the other in doubt.
+		if !rq.again && !c.link.state.Load().sure() {
+			if _, err := c.Terms(ctx, ""); err != nil {
+				return aof.Receipt{}, err
+			}
+		}
+		err := c.call(ctx, rq, &done)
+		return receiptOf(rq, done.Parts, err)
+	})
+	if err != nil || commit.Ack != aof.AckBucket {
+		return receipt, err
+	}
+	for _, p := range done.Parts { // damage on the way to the bucket can take a single part
+		w := &bucketWait{st: newStream(c, p.Stream), first: p.First, last: p.Last, durable: true}
+		w.answer, w.answer.Life = done.bucketAnswer, p.Life
+		if err := w.poll(ctx); err != nil {
+			first := receipt.Parts[0]
+			return receipt, &aof.UnsettledError{First: first.First, Last: first.Last, Durable: true, Err: err}
+		}
+	}
+	return receipt, nil
+}
+
+func commitRequest(c *Client, commit *aof.Commit) (*request, error) {
+	if err := checkCommit(commit); err != nil {
+		return nil, err
+	}
+	rq := &request{method: http.MethodPost, changes: true, commit: commit}
+	names := streamsOf(commit)
+	for _, cond := range commit.If {
+		_, appends := slices.BinarySearch(names, cond.Stream)
+		rq.again = rq.again || appends && cond.After != (aof.Cursor{})
+	}
+	query := url.Values{}
+	if commit.Ack != aof.AckDurable {
+		query.Set("ack", commit.Ack.String())
+	}
+	if commit.Ack == aof.AckBucket { // so a caller that leaves during the wait has the receipt
+		query.Set("wait", "0")
+	}
+	rq.url = with(c.urlOf("/v1/commits"), query)
+	return rq, rq.asks(wire.OfCommit(commit))
+}
+
+// checkCommit refuses a commit that would not arrive as it is: JSON changes texts that are not UTF-8.
+func checkCommit(commit *aof.Commit) error {
+	switch {
+	case commit == nil || len(commit.Append) == 0:
+		return fmt.Errorf("%w: a commit needs at least one part", aof.ErrInvalid)
+	case commit.Ack > aof.AckBucket:
+		return fmt.Errorf("%w: acknowledgement level %d", aof.ErrInvalid, commit.Ack)
+	}
+	for i, cond := range commit.If {
+		if why := wire.CheckName(cond.Stream); why != "" {
+			return fmt.Errorf("%w: condition %d: %s", aof.ErrInvalid, i+1, why)
+		}
+	}
+	for i, p := range commit.Append {
+		if why := wire.CheckName(p.Stream); why != "" {
+			return fmt.Errorf("%w: part %d: %s", aof.ErrInvalid, i+1, why)
+		}
+		for j := range p.Records {
+			if err := p.Records[j].Check(); err != nil {
+				return fmt.Errorf("record %d of part %d: %w", j+1, i+1, err)
+			}
+		}
+	}
+	return nil
+}
+
+// streamsOf returns the streams that get records, sorted, and each once.
+func streamsOf(commit *aof.Commit) (names []string) {
+	for i := range commit.Append {
+		names = append(names, commit.Append[i].Stream)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// receiptOf is the result of a commit, from the parts that its answer names or from its error.
+func receiptOf(rq *request, parts []wire.PartReceipt, err error) (aof.Receipt, error) {
+	if answer := (*AnswerError)(nil); errors.As(err, &answer) && answer.Kind == "unsettled" {
+		parts = answer.parts
+	} else if err != nil {
+		return aof.Receipt{}, err
+	}
+	if len(parts) != len(rq.commit.Append) {
+		return aof.Receipt{}, rq.lost(fmt.Errorf("it names %d parts instead of %d", len(parts), len(rq.commit.Append)))
+	}
+	receipt := aof.Receipt{Parts: make([]aof.PartReceipt, len(parts))}
+	for i, p := range parts {
+		cursor, wrong := aof.ParseCursor(p.Cursor)
+		if wrong != nil {
+			return aof.Receipt{}, rq.lost(fmt.Errorf("it has %.100q for a cursor", p.Cursor))
+		}
+		receipt.Parts[i] = aof.PartReceipt{Stream: p.Stream, First: p.First, Last: p.Last, Cursor: cursor}
+	}
+	return receipt, err
+}
+
+// conditionError is the refusal of a commit as the store returned it on the other side.
+func conditionError(commit *aof.Commit, failed []wire.FailedCondition) error {
+	e := new(aof.ConditionError)
+	for _, f := range failed {
+		if f.Index >= 0 && f.Index < len(commit.If) {
+			e.Failed = append(e.Failed, aof.FailedCondition{
+				Index: f.Index, Condition: commit.If[f.Index], Exists: f.Exists, Next: f.Next, Diverged: f.Diverged,
+			})
+		}
+	}
+	return e
+}
+
+// inTurn calls send. With Options.SoleWriter, no append to the streams of the commit is under way meanwhile, and their
+// lanes hear the result. An append that expected the seq of an equal record of the commit would be taken for a repeat.
+func inTurn(ctx context.Context, c *Client, commit *aof.Commit, send func() (aof.Receipt, error)) (aof.Receipt, error) {
+	if !c.o.SoleWriter {
+		return send()
+	}
+	names := streamsOf(commit)
+	for _, name := range names { // in one order, so two commits do not wait for each other
+		ln := &c.Stream(name).lane
+		if err := ln.takeTurn(ctx); err != nil {
+			return aof.Receipt{}, err
+		}
+		defer ln.endTurn() //nolint:gocritic // each turn lasts until the commit ends
+	}
+	receipt, err := send()
+	if err == nil || errors.Is(err, aof.ErrUnsettled) {
+		for _, name := range names {
+			c.Stream(name).lane.doubt()
+		}
+	}
+	if err == nil {
+		for i := range receipt.Parts {
+			c.Stream(receipt.Parts[i].Stream).lane.committed(&receipt.Parts[i], commit.Ack)
+		}
+	}
+	return receipt, err
+}
+
+// takeTurn waits until no other request of a sole writer appends to the stream.
+func (ln *lane) takeTurn(ctx context.Context) error {
+	select {
+	case ln.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctxerr.Error(ctx)
+	}
+}
+
+func (ln *lane) endTurn() { <-ln.turn }
+
+// doubt makes the next append ask which record is next.
+func (ln *lane) doubt() {
+	ln.mu.Lock()
+	defer ln.mu.Unlock()
+	ln.next = 0
+}
+
+// committed notes a part that the server has acknowledged. If the part shows that the server went back, the next append
+// says so: the commit has been applied, and cannot fail for that.
+func (ln *lane) committed(p *aof.PartReceipt, ack aof.Ack) {
+	ln.mu.Lock()
+	defer ln.mu.Unlock()
+	if p.First <= ln.known {
+		lacks := aof.MismatchError{Stream: p.Stream, Expected: ln.known + 1, Next: p.First}
+		ln.untold, ln.known = &behindError{MismatchError: lacks, known: ln.known}, 0
+	}
+	if ln.next = p.Last + 1; ack != aof.AckAccepted {
+		ln.known = p.Last
+	}
+	if ln.untold != nil {
+		ln.untold.goesOn = ln.next
+	}
+}

@@ -1,0 +1,238 @@
+package aofcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/aofclient"
+	"github.com/aof2/aof/internal/records"
+	"github.com/aof2/aof/internal/wire"
+)
+
+const commitLong = `Append records to several streams, all or nothing, if all conditions hold. FILE has the
+commit as JSON, the same as for POST /v1/commits. "-" is stdin.
+  {"if":     [{"stream":"course-7","next":25}, {"stream":"closed-7","absent":true}],
+   "append": [{"stream":"course-7",  "records":[{"data":"ann"}]},
+              {"stream":"student-3", "records":[{"data":"course-7","type":"enrolled"}]}]}
+
+A condition names a stream, which need not get records, and has one of these:
+  next    the seq that its next record gets. 1 also holds if there is no such stream
+  after   a cursor: this very stream has nothing behind it. A stream that was deleted and
+          made again is another one. cat --cursor prints cursors, and so does --json here
+  absent  true: there is no stream of that name
+
+A record has data or data_base64, and may have event_time, type and headers. A missing
+stream is created, with the metadata_base64 and the retention of its part. A part with
+"must_exist":true creates none. A missing store is created if the commit can succeed there.
+
+The exit code is 0 only if the commit is durable, or with --ack bucket in the bucket too.
+It is 1 if a condition has failed, and 2 if FILE is no commit: then nothing was appended.
+If the answer of a server is lost, it is 4, and stderr says that the commit may be there.
+
+With --json, cursor is behind the last record of a part. failed has every condition that
+has failed: its index from 0, whether its stream exists, and the next record there.
+diverged says that the cursor is of another stream of that name, or of another history:
+  {"parts":[{"stream":"s","first":25,"last":25,"cursor":"..."}],"records":1,"bytes":3,"seconds":0.01}
+  {"parts":[],"records":0,"bytes":0,"seconds":0,"failed":[{"index":0,
+   "condition":{"stream":"s","after":"..."},"exists":true,"next":3,"diverged":true}]}`
+
+const commitExample = `  aof commit transfer.json
+  aof commit transfer.json --ack bucket --json
+  echo '{"append":[{"stream":"a","records":[{"data":"x"}]}]}' | aof commit -`
+
+// commitReport is the report of aof commit.
+type commitReport struct {
+	wire.Committed
+	Failed []wire.FailedCondition `json:"failed,omitempty"`
+}
+
+func commitCommand(a *app) *cobra.Command {
+	ack := oneOf{value: "durable", choices: []string{"durable", "bucket"}}
+	cmd := &cobra.Command{
+		Use:     "commit FILE",
+		Short:   "Append to several streams, all or nothing, under conditions",
+		Long:    commitLong,
+		Example: commitExample,
+		Args:    arguments(1, 1, "FILE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if a.open != nil { // the route checks the rights for each stream
+				return usagef("send the commit to POST /v1/commits", "aof commit does not run as a command of a server")
+			}
+			commit, err := readCommit(cmd.Context(), a, args[0])
+			if err != nil {
+				return err
+			}
+			if ack.value == "bucket" {
+				commit.Ack = aof.AckBucket
+			}
+			a.writes, a.retains = true, true
+			return runCommit(cmd.Context(), a, commit)
+		},
+	}
+	cmd.Flags().Var(&ack, "ack", "end when the commit is on the disk, or in the bucket too")
+	return a.jsonFlag(a.changeFlags(cmd))
+}
+
+// mostCommit is the size of the largest file that is read. It keeps a mistaken file from filling the memory.
+const mostCommit = 256 << 20
+
+// readCommit reads the whole input before any store is opened.
+func readCommit(ctx context.Context, a *app, file string) (*aof.Commit, error) {
+	if info, err := os.Stat(file); err == nil && info.IsDir() && file != "-" {
+		return nil, usagef("name the file with the commit, and the store with --dir", "%s is a directory", file)
+	}
+	ins, err := a.openInputs([]string{file})
+	if err != nil {
+		return nil, err
+	}
+	defer ins.close()
+	stop := make(chan struct{})
+	defer close(stop)
+	var text []byte
+	for chunks := records.ReadAhead(ins[0].r, stop); err == nil; {
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case c := <-chunks:
+			text, err = append(text, c.Data...), c.Err
+		}
+		if len(text) > mostCommit {
+			return nil, usagef("`aof append` takes input of any size", "%s has more than %s, and is no commit",
+				ins[0].name, sizeText(mostCommit))
+		}
+	}
+	if !errors.Is(err, io.EOF) {
+		return nil, fmt.Errorf("read %s: %w", ins[0].name, err)
+	}
+	commit, err := wire.ParseCommit(text, math.MaxInt, func(int64) error { return nil })
+	if err != nil {
+		return nil, usagef("nothing was appended. `aof commit --help` shows a commit", "%s: %v", ins[0].name, err)
+	}
+	return commit, nil
+}
+
+// runCommit carries out a commit wherever the store is open.
+func runCommit(ctx context.Context, a *app, commit *aof.Commit) error {
+	began := time.Now()
+	var receipt aof.Receipt
+	var result error
+	beside, err := a.withStoreOr(ctx, needsNoRecords(commit), func(s *aof.Store) error {
+		if commit.Ack == aof.AckBucket {
+			if err := needBucket(s, "--ack bucket"); err != nil {
+				return err
+			}
+		}
+		defer unlessSoon(longWait, func() { noteWait(a.note, s) })()
+		receipt, err := s.Commit(ctx, commit)
+		if err = endCommit(a, commit, receipt, began, err); err == nil {
+			a.catchUp(ctx, s)
+		}
+		return err
+	}, func() error {
+		s, err := a.connect(ctx, "", false)
+		if err != nil {
+			return err
+		}
+		defer s.close()
+		// A commit is sent again only if the server is away, and has done nothing.
+		if receipt, result = commitAt(ctx, s, commit); errors.Is(result, errAway) && !errors.Is(result, aof.ErrUnsettled) {
+			return result
+		}
+		return nil
+	})
+	if !beside {
+		return err
+	}
+	return endCommit(a, commit, receipt, began, result)
+}
+
+// needsNoRecords reports whether a commit can succeed in a new store.
+func needsNoRecords(commit *aof.Commit) bool {
+	return !slices.ContainsFunc(commit.If, func(c aof.Condition) bool { return !c.Absent && c.Next != 1 }) &&
+		!slices.ContainsFunc(commit.Append, func(p aof.Part) bool { return p.MustExist })
+}
+
+// commitAt sends a commit to the program that has the store open.
+func commitAt(ctx context.Context, s *remote, commit *aof.Commit) (receipt aof.Receipt, err error) {
+	send := func(ctx context.Context) (err error) {
+		receipt, err = s.client.Commit(ctx, commit)
+		return err
+	}
+	if commit.Ack == aof.AckBucket { // the bucket may be away for long
+		err = s.explain("", send(ctx))
+	} else {
+		size := 0
+		for _, p := range commit.Append {
+			for i := range p.Records {
+				size += len(p.Records[i].Data)
+			}
+		}
+		err = s.within(ctx, 2*answerWait+time.Duration(2*size/slowestLine)*time.Second, "", send)
+	}
+	var answer *aofclient.AnswerError
+	if errors.As(err, &answer) && answer.Kind == "invalid" && answer.Status == http.StatusNotFound &&
+		!errors.Is(err, aof.ErrUnsettled) {
+		err = &failure{code: exitUnavailable, err: err, what: s.who() + ": " + answer.Detail, do: "nothing was appended"}
+	}
+	return receipt, err
+}
+
+// endCommit prints the report of a commit, or explains its error.
+func endCommit(a *app, commit *aof.Commit, receipt aof.Receipt, began time.Time, err error) error {
+	report := commitReport{Committed: wire.OfReceipt(commit, receipt)}
+	var unsettled *aof.UnsettledError
+	var refused *aof.ConditionError
+	switch {
+	case errors.As(err, &unsettled):
+		return unsettledCommit(receipt, unsettled.Durable, err)
+	case errors.As(err, &refused):
+		if report.Failed = wire.OfFailed(refused); a.json {
+			a.writes = false // a report that cannot be written must not be told as done
+			err = errors.Join(err, a.report(report, nil))
+		}
+		return &failure{
+			code: exitDamage, err: err, what: plain(refused),
+			do: "nothing was appended. Read what is new in these streams, then decide again",
+		}
+	case errors.Is(err, aof.ErrTooLarge):
+		do := "nothing was appended. Split the commit, or raise max_batch or max_record: `aof config` shows them"
+		return &failure{code: exitUsage, err: err, what: plain(err), do: do}
+	case err != nil:
+		return err
+	}
+	report.Seconds = time.Since(began).Seconds()
+	return a.report(report, func(w io.Writer) {
+		for _, p := range receipt.Parts {
+			count := plural(uint64(p.Last-p.First+1), "record")
+			fmt.Fprintf(w, "%s: %s appended (%s)\n", quoteName(p.Stream), count, seqRange(p.First, p.Last))
+		}
+	})
+}
+
+// unsettledCommit says what is known of a commit that must not be repeated blindly.
+func unsettledCommit(receipt aof.Receipt, durable bool, err error) error {
+	const look = "look at the end of one of its streams before you repeat it: `aof cat STREAM --last 10`"
+	if len(receipt.Parts) == 0 {
+		return &stoppedError{
+			far: "the commit may have been applied, as a whole, or not at all", do: look,
+			err: &failure{code: exitUnavailable, err: err, what: plain(err), do: look},
+		}
+	}
+	p := receipt.Parts[0]
+	where := fmt.Sprintf("Its first part is %s of stream %s", seqRange(p.First, p.Last), quoteName(p.Stream))
+	if durable {
+		const do = "do not repeat it: `aof upload` puts it into the bucket"
+		return &stoppedError{far: "the commit is durable, and not known to be in the bucket. " + where, do: do, err: err}
+	}
+	return &stoppedError{far: "the commit was accepted, and is not known to be durable. " + where, do: look, err: err}
+}
