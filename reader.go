@@ -253,21 +253,32 @@ func (r *Reader) Close() error {
 // errFill says that the next record has to be fetched.
 var errFill = errors.New("not in memory")
 
-// step stores the next record in rec if it is in memory. It returns errFill if the record is durable and has to be
-// fetched, io.EOF if the reader is past its end, and a *WouldBlockError if there is no further record yet.
+// step is find that stores the record in rec.
 func (r *Reader) step(rec *Record) error {
+	found, err := r.find()
+	if err != nil {
+		return err
+	}
+	return r.record(rec, found)
+}
+
+// find returns the next record if it is in memory. It returns errFill if the record is durable and has to be
+// fetched, io.EOF if the reader is past its end, and a *WouldBlockError if there is no further record yet.
+func (r *Reader) find() (*segment.Record, error) {
 	if r.lent != nil {
 		r.takeBack()
 	}
 	if r.closed || r.j.Closed() {
-		return ErrClosed
+		return nil, ErrClosed
 	}
 	seq := r.cursor.Seq()
 	if r.ends && seq > uint64(r.to) {
-		return io.EOF
+		return nil, io.EOF
 	}
-	if err := r.givenUp(seq); err != nil {
-		return err
+	if r.undurable {
+		if err := r.givenUp(seq); err != nil {
+			return nil, err
+		}
 	}
 	var held error
 	if r.gate != nil {
@@ -278,43 +289,43 @@ func (r *Reader) step(rec *Record) error {
 	if r.cursor.Holds() {
 		if r.resumes {
 			if err := r.confirm(); err != nil {
-				return err
+				return nil, err
 			}
-			return r.step(rec)
+			return r.find()
 		}
 		found, err := r.cursor.Next()
 		if err != nil {
 			r.settle()
 			if errors.Is(err, read.ErrRefill) {
-				return errFill
+				return nil, errFill
 			}
-			return r.failed(err)
+			return nil, r.failed(err)
 		}
 		if held != nil {
-			return r.holdBack(seq, held)
+			return nil, r.holdBack(seq, held)
 		}
 		r.at.Seq, r.at.Epoch, r.seen, r.place = Seq(found.Seq), r.cursor.Epoch(), found, found.Place
-		return r.record(rec, found)
+		return found, nil
 	}
 	r.settle()
 	if r.undurable && seq > r.lane.Durable() && r.cursor.FillAhead() {
-		return r.step(rec)
+		return r.find()
 	}
 	if seq <= r.lane.Durable() {
-		return errFill
+		return nil, errFill
 	}
 	r.cursor.Release()
 	if r.end {
-		return io.EOF
+		return nil, io.EOF
 	}
 	tail, err := r.tail(seq)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if r.lane.Tail().Ended() {
-		return r.gone()
+		return nil, r.gone()
 	}
-	return &WouldBlockError{Kind: BlockTail, mark: tail, target: seq}
+	return nil, &WouldBlockError{Kind: BlockTail, mark: tail, target: seq}
 }
 
 // record converts rec to its public form in out.
@@ -384,33 +395,35 @@ func (r *Reader) tryNext() (rec Record, err error) {
 // record, until ctx ends or the store closes. If ctx ends during a fetch, the fetch continues, and the next call uses
 // its result. After the end that ReaderOptions set it returns io.EOF.
 func (r *Reader) Next(ctx context.Context) (rec Record, err error) {
-	err = r.nextInto(ctx, &rec)
+	_, err = r.nextInto(ctx, &rec)
 	return rec, err
 }
 
-// nextInto is Next for a loop that reuses one Record: copying a Record costs as much as verifying a small record. After
-// an error, rec holds no part of a record.
-func (r *Reader) nextInto(ctx context.Context, rec *Record) error {
+// nextInto is find that fetches and waits. Unless rec is nil, it stores the record there: copying a Record costs as
+// much as verifying a small record. After an error, rec holds no part of a record.
+func (r *Reader) nextInto(ctx context.Context, rec *Record) (*segment.Record, error) {
 	if ctx.Err() != nil {
-		return ctxerr.Error(ctx)
+		return nil, ctxerr.Error(ctx)
 	}
 	if r.fetch != nil {
 		if err := r.goesOn(r.takeFetch(ctx)); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	for {
-		err := r.step(rec)
-		if err == nil {
-			return nil
+		found, err := r.find()
+		if err == nil && rec == nil {
+			return found, nil
+		} else if err == nil {
+			return found, r.record(rec, found)
 		}
 		if err = r.goesOn(r.await(ctx, err)); err != nil {
-			return err
+			return nil, err
 		}
 	}
 }
 
-// await handles err, an error of step: it fetches or waits until step is worth another try. If that is of no use or
+// await handles err, an error of find: it fetches or waits until find is worth another try. If that is of no use or
 // fails, it returns the error for the caller.
 func (r *Reader) await(ctx context.Context, err error) error {
 	if err == errFill {

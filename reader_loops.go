@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"time"
 )
 
 // Read yields the records of the stream that the options select, for a range loop. The caller may keep the records. The
@@ -90,9 +91,20 @@ func (r Record) Clone() Record {
 // Reader.
 func (r *Reader) All(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		var rec Record
 		for {
-			switch err := r.nextInto(ctx, &rec); {
+			found, err := r.nextInto(ctx, nil)
+			if err == nil && len(found.Attrs) == 0 && !r.lends {
+				// A Record that is built in the call is not copied, which saves a tenth for small records.
+				if !yield(Record{Seq: Seq(found.Seq), Time: time.UnixMilli(found.TimeMs), Data: found.Payload}, nil) {
+					return
+				}
+				continue
+			}
+			var rec Record
+			if err == nil {
+				err = r.record(&rec, found)
+			}
+			switch {
 			case err == nil:
 				if !yield(rec, nil) {
 					return

@@ -116,6 +116,11 @@ func (c *Cursor) Next() (*segment.Record, error) {
 		c.next++
 		return c.walker.RecordRef(), nil
 	}
+	if fr := c.walker.FrameRef(); !c.inside && fr.First+1 == c.next && fr.Ordinal == c.s.Ordinal &&
+		c.walker.NextSuccessor() {
+		c.next, c.epoch = c.next+1, fr.Epoch
+		return c.walker.RecordRef(), nil
+	}
 	for {
 		if !c.inside {
 			if err := c.enter(); err != nil {
