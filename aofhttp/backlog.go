@@ -45,23 +45,47 @@ type backlog struct {
 
 // acceptInTurn is accept for a batch that came as a body of so many bytes. It keeps the caller's backlog short.
 func acceptInTurn(c *call, st *aof.Stream, batch *aof.Batch, bytes int) (aof.Seq, error) {
+	b, err := enterBacklog(c, bytes+leastRecord*len(batch.Records))
+	if err != nil {
+		return 0, err
+	}
+	defer b.leave()
+	first, err := c.accept(st, batch)
+	if err == nil {
+		b.accepted(st, first+aof.Seq(len(batch.Records))-1)
+	}
+	return first, err
+}
+
+// backlogTurn is the turn of one request at its caller's backlog. The zero value is that of a request that needs none.
+type backlogTurn struct {
+	of    *backlog
+	bytes int
+}
+
+// enterBacklog returns when a request may hand so many bytes to the store. leave has to follow, unless it fails.
+func enterBacklog(c *call, bytes int) (backlogTurn, error) {
 	a, s := c.h.memory, c.bodies.share
 	a.mu.Lock()
 	crowded := a.company.joined(s.name, c.began) && s.requests > fewRequests
 	a.mu.Unlock()
-	if bytes += leastRecord * len(batch.Records); !crowded || bytes < largeAppend {
-		return c.accept(st, batch)
+	if !crowded || bytes < largeAppend {
+		return backlogTurn{}, nil
 	}
-	b := &s.backlog
-	if err := b.enter(c.ctx()); err != nil {
-		return 0, c.full(err)
+	return backlogTurn{&s.backlog, bytes}, c.full(s.backlog.enter(c.ctx()))
+}
+
+// accepted adds the request to the backlog. last is its last record in st.
+func (t backlogTurn) accepted(st *aof.Stream, last aof.Seq) {
+	if b := t.of; b != nil {
+		b.bytes, b.st, b.last = b.bytes+t.bytes, st, last
 	}
-	defer func() { <-b.turn }()
-	first, err := c.accept(st, batch)
-	if err == nil {
-		b.bytes, b.st, b.last = b.bytes+bytes, st, first+aof.Seq(len(batch.Records))-1
+}
+
+func (t backlogTurn) leave() {
+	if t.of != nil {
+		<-t.of.turn
 	}
-	return first, err
 }
 
 // enter takes the turn when the backlog is short. It waits for roomWait at most.

@@ -1,6 +1,7 @@
 package aofhttp
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -13,6 +14,14 @@ import (
 )
 
 func TestABusyCallerFillsTheJournalOnlyWhileItIsAlone(t *testing.T) {
+	t.Run("appends", func(t *testing.T) { fillsTheJournal(t, "/v1/streams/s/records", "%s") })
+	t.Run("commits", func(t *testing.T) {
+		fillsTheJournal(t, "/v1/commits", `{"append":[{"stream":"s","records":[{"data":"%s"}]}]}`)
+	})
+}
+
+// fillsTheJournal sends records to a path. form makes a body of the data of one.
+func fillsTheJournal(t *testing.T, path, form string) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := aoftest.NewDisk(t)
 		store := disk.Open(&aof.Options{HotFileSize: 8 << 20, HotOnly: true})
@@ -25,8 +34,8 @@ func TestABusyCallerFillsTheJournalOnlyWhileItIsAlone(t *testing.T) {
 		defer h.Drain()
 		appends := func(why, caller string, bytes, want int) {
 			t.Helper()
-			body, w := strings.NewReader(strings.Repeat("r", bytes)), httptest.NewRecorder()
-			r := httptest.NewRequestWithContext(t.Context(), "POST", "/v1/streams/s/records?ack=accepted", body)
+			body, w := strings.NewReader(fmt.Sprintf(form, strings.Repeat("r", bytes))), httptest.NewRecorder()
+			r := httptest.NewRequestWithContext(t.Context(), "POST", path+"?ack=accepted", body)
 			r.Header.Set("Name", caller)
 			if h.ServeHTTP(w, r); w.Code != want {
 				t.Errorf("%s: %d %s", why, w.Code, w.Body)

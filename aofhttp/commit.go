@@ -51,14 +51,14 @@ func commitBody(c *call, ack aof.Ack) (aof.Receipt, wire.Committed, error) {
 	if err != nil {
 		return aof.Receipt{}, wire.Committed{}, err
 	}
-	if ack == aof.AckAccepted {
-		commit.Ack = ack
-	}
 	missing, err := admitCommit(c, commit)
 	if err != nil {
 		return aof.Receipt{}, wire.Committed{}, err
 	}
-	receipt, err := commitInTime(c, commit)
+	receipt, err := acceptCommit(c, commit)
+	if err == nil && ack != aof.AckAccepted {
+		err = awaitDurable(c, receipt)
+	}
 	done := wire.OfReceipt(commit, receipt)
 	if errors.Is(err, aof.ErrUnsettled) {
 		p := ProblemOf(err)
@@ -169,18 +169,33 @@ func noteCommitted(c *call, commit *aof.Commit) {
 	}
 }
 
-// commitInTime waits for room for a while, and for the disk as long as the client does.
-func commitInTime(c *call, commit *aof.Commit) (aof.Receipt, error) {
+// acceptCommit hands a commit to the store, in turn with the caller's large appends. It waits for room for a while.
+func acceptCommit(c *call, commit *aof.Commit) (aof.Receipt, error) {
+	bytes := 0
+	for i := range commit.Append {
+		for j := range commit.Append[i].Records {
+			bytes += leastRecord + commit.Append[i].Records[j].Size()
+		}
+	}
+	turn, err := enterBacklog(c, bytes)
+	if err != nil {
+		return aof.Receipt{}, err
+	}
+	defer turn.leave()
 	ctx, done := context.WithTimeoutCause(c.ctx(), roomWait, errNoRoom)
 	defer done()
+	commit.Ack = aof.AckAccepted
 	receipt, err := c.h.store.Commit(ctx, commit)
-	var early *aof.UnsettledError
-	if !errors.As(err, &early) {
-		return receipt, c.full(err)
+	if err == nil && turn.of != nil {
+		if st, gone := streamOf(c, &receipt.Parts[0]); gone == nil {
+			turn.accepted(st, receipt.Parts[0].Last)
+		}
 	}
-	if !errors.Is(err, errNoRoom) {
-		return receipt, err
-	}
+	return receipt, c.full(err)
+}
+
+// awaitDurable waits for the disk as long as the client does. Its error is an *aof.UnsettledError.
+func awaitDurable(c *call, receipt aof.Receipt) (err error) {
 	for _, p := range receipt.Parts { // one durable part stands for all, and the stream of another may be deleted
 		var st *aof.Stream
 		if st, err = streamOf(c, &p); err == nil {
@@ -191,12 +206,12 @@ func commitInTime(c *call, commit *aof.Commit) (aof.Receipt, error) {
 		}
 	}
 	if err == nil {
-		return receipt, nil
+		return nil
 	}
 	if inner := (*aof.UnsettledError)(nil); errors.As(err, &inner) {
 		err = inner.Err
 	}
-	return receipt, &aof.UnsettledError{First: early.First, Last: early.Last, Err: err}
+	return &aof.UnsettledError{First: receipt.Parts[0].First, Last: receipt.Parts[0].Last, Err: err}
 }
 
 // streamOf returns the stream that got a part, and no later one of its name.
