@@ -101,7 +101,9 @@ func (c *Client) Send(ctx context.Context, from Source, o *SendOptions) (SendPro
 	if err := s.notes.begin(s.o.Names); err != nil {
 		return SendProgress{}, err
 	}
-	err = s.run(ctx)
+	if err = s.run(ctx); errors.Is(err, errItself) {
+		return s.progress, errors.Join(err, s.notes.undo())
+	}
 	if err != nil && ctx.Err() != nil {
 		err = inVain(ctx, s.progress.Err)
 	}
@@ -162,6 +164,12 @@ func newSender(c *Client, from Source, o *SendOptions) *sender {
 
 // again ends a round without a failure: the next one begins at once.
 var again = &failure{}
+
+// wentBack ends a round whose server has begun another life. Servers that take turns behind one address cause a pause.
+func (s *sender) wentBack() *failure {
+	err := fmt.Errorf("%w: the server is not the one that answered before", aof.ErrMismatch)
+	return &failure{err: err, passes: true, reached: true, began: s.c.link.state.Load()}
+}
 
 // here is a failure on the sender's side. The next round asks about all streams again.
 func (s *sender) here(err error) *failure {

@@ -175,7 +175,7 @@ func (s *sender) askAbout(ctx context.Context, all []listed) (left []listed, _ *
 	case f != nil:
 		return nil, f
 	case !s.heard(a):
-		return nil, again
+		return nil, s.wentBack()
 	case len(a.Streams) == 0 || len(a.Streams) > len(q.Streams):
 		return nil, s.here(errors.New("aof: the server's answer is not about the streams of the question"))
 	}

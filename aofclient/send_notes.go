@@ -142,6 +142,7 @@ func (s *sender) settle(safe aof.Seq) {
 type notes struct {
 	to             *aof.Sending
 	server, prefix string
+	older          bool // the store sent to the server before the call
 	streams        int
 	before         map[string]aof.SendStreamState // as noted before the call, of streams that it has not noted since
 	changed        map[*outgoing]struct{}
@@ -152,24 +153,32 @@ type notes struct {
 
 // begin makes retention keep the streams, before the server is first reached.
 func (n *notes) begin(names []string) error {
+	servers, _ := n.to.Servers()                                           // without them, the first note has all streams
 	if err := n.to.Keep(n.server, names); errors.Is(err, aof.ErrInvalid) { // a view of a bucket keeps nothing
 		n.to = nil
 		return nil
 	} else if err != nil {
 		return err
 	}
-	servers, _ := n.to.Servers() // without them, the first note has all streams
 	n.before, n.due = map[string]aof.SendStreamState{}, time.Now().Add(time.Second)
 	for _, s := range servers {
 		if s.Server != n.server {
 			continue
 		}
-		n.failure, n.written, n.streams = s.Failure, s.Reached, len(s.Streams)
+		n.failure, n.written, n.streams, n.older = s.Failure, s.Reached, len(s.Streams), true
 		for _, st := range s.Streams {
 			n.before[st.Stream] = st
 		}
 	}
 	return nil
+}
+
+// undo lets retention trim again, unless the store sent to the server before the call.
+func (n *notes) undo() error {
+	if n.to == nil || n.older {
+		return nil
+	}
+	return n.to.Stop(n.server)
 }
 
 func (n *notes) change(st *outgoing) { n.changed[st] = struct{}{} }

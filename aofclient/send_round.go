@@ -20,6 +20,7 @@ type round struct {
 	*sender
 	reader unitReader
 	byName map[string]*outgoing
+	most   int // streams, beyond which the next round drops those that were deleted
 
 	filling *shipment
 	unit    []taken               // has been read, and did not fit into filling
@@ -58,7 +59,7 @@ func (s *sender) round(ctx context.Context) *failure {
 	}
 	r := &round{
 		sender: s, byName: map[string]*outgoing{}, filling: &shipment{}, lacking: map[*outgoing]aof.Seq{},
-		landed: make(chan outcome, 1), answered: make(chan outcome, 1),
+		landed: make(chan outcome, 1), answered: make(chan outcome, 1), most: 2*len(all) + 1000,
 	}
 	s.progress.Stopped = nil
 	for _, l := range all {
@@ -279,7 +280,7 @@ func (r *round) land(ctx context.Context, o outcome) *failure {
 		return r.refusedLoad(ctx, l, o.f)
 	}
 	if !r.heard(o.a) {
-		return again
+		return r.wentBack()
 	}
 	for i, st := range l.streams {
 		if i >= len(o.a.Streams) || len(o.a.Streams[i].Branches) != 1 {
@@ -362,7 +363,7 @@ func (r *round) hear(o outcome) *failure {
 		return o.f
 	}
 	if !r.heard(o.a) {
-		return again
+		return r.wentBack()
 	}
 	r.settle(o.a.Safe)
 	if r.news, r.bucketErr = true, nil; o.a.Why != "" {
@@ -375,6 +376,9 @@ func (r *round) hear(o outcome) *failure {
 func (r *round) tick() *failure {
 	if err := r.notes.writeIfDue(r.progress.Err); err != nil {
 		return r.here(err)
+	}
+	if len(r.streams) > r.most && r.flying == nil {
+		return again
 	}
 	if len(r.progress.Stopped) == 0 || r.flying != nil || r.o.ToNewest || time.Now().Before(r.retryAt) {
 		return nil

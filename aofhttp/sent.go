@@ -113,15 +113,34 @@ func takeLoad(c *call) error {
 	if err := cutItems(&cut); err != nil {
 		return err
 	}
-	a, err := c.h.sent.Take(c.ctx(), senderOf(c), &load, cut.entries)
+	took, err := acceptLoad(c, &load, cut.entries, len(body.data))
 	if err != nil {
-		return c.full(err)
+		return err
+	}
+	a, err := took.Settle(c.ctx())
+	if err != nil {
+		return err
 	}
 	text, err := json.Marshal(a) // c.answer could refuse for want of memory, and the records are appended
 	if err != nil {
 		return err
 	}
 	return c.send(http.StatusOK, typeJSON, append(text, '\n'))
+}
+
+// acceptLoad accepts a load that came as a body of so many bytes. It keeps the caller's backlog short.
+func acceptLoad(c *call, load *sent.Load, records []aof.Entry, bytes int) (*sent.Taken, error) {
+	turn, err := enterBacklog(c, bytes)
+	if err != nil {
+		return nil, err
+	}
+	defer turn.leave()
+	took, err := c.h.sent.Take(c.ctx(), senderOf(c), load, records)
+	if err != nil {
+		return nil, c.full(err)
+	}
+	turn.accepted(took.Stream, took.Version)
+	return took, nil
 }
 
 // sendersAnswer lists the stores that send to this one.

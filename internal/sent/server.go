@@ -65,10 +65,14 @@ func (s *Server) Ask(ctx context.Context, from *Caller, q *Question) (a *Standin
 		}
 		return nil
 	})
+	if err != nil || a.Version == 0 {
+		return a, err
+	}
+	st, err := s.store.Stream(ctx, Stream)
 	if err != nil {
 		return nil, err
 	}
-	return a, s.settle(ctx, a)
+	return a, s.settle(ctx, st, a)
 }
 
 // known returns how far the server has a stream. The caller has the turn.
@@ -97,14 +101,8 @@ func (s *Server) known(ctx context.Context, from *Caller, asked Asked) (k Known)
 }
 
 // settle waits until the version of an answer is durable.
-func (s *Server) settle(ctx context.Context, a *Standing) error {
-	if a.Version == 0 {
-		return nil
-	}
-	st, err := s.store.Stream(ctx, Stream)
-	if err == nil {
-		err = st.WaitDurable(ctx, a.Version)
-	}
+func (s *Server) settle(ctx context.Context, st *aof.Stream, a *Standing) error {
+	err := st.WaitDurable(ctx, a.Version)
 	if err == nil && !s.bucket {
 		a.Safe = a.Version
 		s.noteSafe(ctx, st, a)
@@ -132,9 +130,25 @@ func (s *Server) Await(ctx context.Context, a *Standing, version aof.Seq, wait f
 	s.noteSafe(ctx, st, a)
 }
 
-// Take appends the records of a load, in one commit with the cursors. It returns when they are durable.
-// ErrMismatch: the load does not follow what the server has, and the sender has to ask again.
-func (s *Server) Take(ctx context.Context, from *Caller, l *Load, records []aof.Entry) (a *Standing, err error) {
+// Taken is a load that has been accepted. It is durable with record Version of Stream.
+type Taken struct {
+	Stream  *aof.Stream
+	Version aof.Seq
+
+	server *Server
+	from   *Caller
+	answer *Standing
+}
+
+// Settle returns the answer once the load is durable.
+func (t *Taken) Settle(ctx context.Context) (*Standing, error) {
+	t.server.tidy(ctx, t.from)
+	return t.answer, t.server.settle(ctx, t.Stream, t.answer)
+}
+
+// Take accepts the records of a load, in one commit with the cursors. ErrMismatch: the load does not follow what the
+// server has, and the sender has to ask again.
+func (s *Server) Take(ctx context.Context, from *Caller, l *Load, records []aof.Entry) (took *Taken, _ error) {
 	if err := l.check(len(records)); err != nil {
 		return nil, err
 	}
@@ -147,30 +161,29 @@ func (s *Server) Take(ctx context.Context, from *Caller, l *Load, records []aof.
 		}
 	}
 	// Missing streams are created between two attempts: the table needs their ids, and must not wait for the disk.
-	for attempt := 0; a == nil; attempt++ {
+	for attempt := 0; took == nil; attempt++ {
 		var missing []string
 		err := s.with(ctx, func() (err error) {
-			a, missing, err = s.take(ctx, from, l, records)
+			took, missing, err = s.take(ctx, from, l, records)
 			return err
 		})
-		if err == nil && a == nil && attempt == 3 {
+		if err == nil && took == nil && attempt == 3 {
 			err = behindf("the streams of the load are deleted again and again")
 		}
-		if err == nil && a == nil {
+		if err == nil && took == nil {
 			err = s.create(ctx, from, missing)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	s.tidy(ctx, from)
-	return a, s.settle(ctx, a)
+	return took, nil
 }
 
 // take accepts a load, or returns the streams that have to be created first. The caller has the turn.
 func (s *Server) take(
 	ctx context.Context, from *Caller, l *Load, records []aof.Entry,
-) (a *Standing, missing []string, err error) {
+) (_ *Taken, missing []string, _ error) {
 	if l.Life != s.life {
 		return nil, nil, behindf("the server was started again since the sender asked")
 	}
@@ -198,7 +211,8 @@ func (s *Server) take(
 		b.Via = b.Via[:min(len(b.Via), MostVia+1)]
 		items = appendItems(items, key, []*history{b}, lives)
 	}
-	if !s.isReady(ctx) {
+	own := s.ready(ctx)
+	if own == nil {
 		missing = append(missing, Stream)
 	}
 	if len(missing) > 0 {
@@ -210,19 +224,21 @@ func (s *Server) take(
 	if err := s.write(room, s.store, append(items, &item{Sender: r}), l.parts(names, records)); err != nil {
 		return nil, nil, err
 	}
-	a = s.standing()
+	a := s.standing()
 	a.Streams = known
-	return a, nil, nil
+	return &Taken{Stream: own, Version: a.Version, server: s, from: from, answer: a}, nil, nil
 }
 
-// isReady reports whether Stream exists, and no retention trims it.
-func (s *Server) isReady(ctx context.Context) bool {
+// ready returns Stream if it exists and no retention trims it, or nil.
+func (s *Server) ready(ctx context.Context) *aof.Stream {
 	st, err := s.store.Stream(ctx, Stream)
 	if err != nil {
-		return false
+		return nil
 	}
-	limits, own := st.Retention()
-	return own && limits == aof.Retention{}
+	if limits, own := st.Retention(); !own || limits != (aof.Retention{}) {
+		return nil
+	}
+	return st
 }
 
 // creators is how many streams are created at the same time. They share their syncs.
@@ -255,7 +271,7 @@ func (s *Server) createOne(ctx context.Context, name string) error {
 		return err
 	}
 	st, err := s.store.OpenStream(ctx, name, &aof.StreamOptions{Retention: &aof.Retention{}})
-	if err != nil || s.isReady(ctx) {
+	if err != nil || s.ready(ctx) != nil {
 		return err
 	}
 	return st.SetRetention(ctx, &aof.Retention{})

@@ -209,8 +209,8 @@ func (e *entry) newestLives() []Span {
 	})
 }
 
-// livesPerItem keeps an item within the MaxRecord of the smallest store.
-const livesPerItem = 32
+// livesPerItem keeps an item small: it is a record, and has the limit MaxRecord.
+const livesPerItem = 8
 
 // appendItems appends the items for some branches and lives of an entry.
 func appendItems(items []*item, key string, branches []*history, lives []Span) []*item {

@@ -79,7 +79,7 @@ func (s *Server) tidy(ctx context.Context, from *Caller) {
 }
 
 // itemBytes is more than an item takes in a batch.
-const itemBytes = 5 << 10
+const itemBytes = 3 << 10
 
 // rewrite appends the items that collect returns, within one turn.
 func (s *Server) rewrite(ctx context.Context, from *Caller, collect func() []*item) error {

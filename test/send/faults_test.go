@@ -16,6 +16,8 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofclient"
+	"github.com/aof2/aof/aofhttp"
+	"github.com/aof2/aof/aoftest"
 	"github.com/aof2/aof/test/kit"
 	"github.com/aof2/aof/test/kit/testsize"
 )
@@ -235,4 +237,76 @@ func (w *world) verify(t *testing.T, seed uint64) {
 	if len(seen) != w.made {
 		t.Errorf("seed %d: the server has %d records of %d", seed, len(seen), w.made)
 	}
+}
+
+func TestAFullServerGetsTheRecordsLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		till, centre := newNode(t, nil), newNode(t, kit.HotOnly())
+		r := till.add("a", "0").keepSending(centre, aofclient.SendOptions{})
+		centre.disk.SetFree(0)
+		want := till.fill("a", 1, 200)
+		pass(time.Minute)
+		kit.Expect(t, "meanwhile", r.progress().Err, aof.ErrFull)
+		centre.disk.SetFree(1 << 30)
+		pass(time.Minute)
+		centre.has("a", "0 "+want)
+		equal(t, "at last", r.progress().Err, nil)
+	})
+}
+
+// Each answer is of another life, as behind a balancer with two servers.
+func TestASenderPausesWhileTheServerKeepsChanging(t *testing.T) {
+	between(t, func(t *testing.T, till, centre *node) {
+		var requests atomic.Int64
+		centre.setLine(func(_ *http.Request, pass func() *http.Response) (*http.Response, error) {
+			if requests.Add(1) < 1000 {
+				centre.serve(aofhttp.Options{})
+			}
+			return pass(), nil
+		})
+		r := till.add("a", "1").keepSending(centre, aofclient.SendOptions{})
+		pass(time.Minute)
+		kit.ExpectSays(t, "why", r.progress().Err, aof.ErrMismatch, "not the one that answered before")
+	})
+}
+
+// machines are the two of a pair, behind one transport.
+type machines map[string]*node
+
+func (m machines) RoundTrip(r *http.Request) (*http.Response, error) {
+	return m[r.URL.Host].RoundTrip(r)
+}
+
+func TestATakeoverTakesBackRecordsAndCursorsTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket, o := kit.WithBucket()
+		o.Lease, o.UploadEvery = 15*time.Second, 0
+		till, one := newNode(t, nil), newNode(t, o)
+		two := &node{t: t, disk: aoftest.NewDisk(t), allow: aofhttp.Everybody}
+		var err error
+		two.store, err = aof.OpenOrFollow(t.Context(), two.disk.Path(), two.disk.Options(o))
+		check(t, err)
+		defer two.store.Close()
+		two.serve(aofhttp.Options{})
+		c, err := aofclient.New("http://two,http://one",
+			&aofclient.Options{HTTP: &http.Client{Transport: machines{"one": one, "two": two}}})
+		check(t, err)
+		var sending sync.WaitGroup
+		defer sending.Wait()
+		defer c.Close()
+		sending.Go(func() { _, _ = c.Send(t.Context(), till.store, nil) })
+
+		till.commit("a", "1", "b", "2")
+		pass(10 * time.Second)
+		equal(t, "the follower knows of", two.senders()[0].Records, 2)
+		bucket.SetScript(kit.Away)
+		till.commit("a", "3", "b", "4")
+		one.has("*", "1 2 3 4")
+		one.setLine(func(*http.Request, func() *http.Response) (*http.Response, error) { return nil, errCut })
+		_ = one.store.Close() // it fails to upload
+		bucket.SetScript(nil)
+		pass(3 * time.Minute)
+		two.has("*", "1 2 3 4")
+		equal(t, "safe", till.noted().Safe, 2)
+	})
 }

@@ -210,6 +210,8 @@ func TestAStoreIsNotSentToItself(t *testing.T) {
 			err := <-till.keepSending(to, aofclient.SendOptions{Prefix: "again/"}).ended
 			kit.ExpectSays(t, "send", err, aof.ErrInvalid, "this very store")
 			to.has("*", "1")
+			servers, _ := till.store.Sending().Servers()
+			equal(t, "records are kept for", len(servers), 0)
 		}
 	})
 }
@@ -262,5 +264,30 @@ func TestToNewestGivesUpAsOtherCallsDo(t *testing.T) {
 			&aofclient.SendOptions{ToNewest: true})
 		kit.Expect(t, "send", err, aof.ErrUnavailable)
 		equal(t, "kept all the same", till.noted().Kept, 1)
+	})
+}
+
+func TestTheMemoryOfALoadIsCounted(t *testing.T) {
+	between(t, func(t *testing.T, _, centre *node) {
+		centre.serve(aofhttp.Options{MaxMemory: 1 << 20})
+		hold := centre.disk.HoldSyncs()
+		l := loadOf(centre.ask(1, "a").Life, 1, "a")
+		l.Streams[0].Spans[0].Last.Seq, l.Parts[1] = 1500, 1500 // 9 KB of items, whose entries take 130 KB
+		statuses := make(chan int, 12)
+		for range 12 {
+			go func() {
+				status, _ := centre.post("/v1/sent/records", string(l.Head())+strings.Repeat(oneRecord, 1500))
+				statuses <- status
+			}()
+		}
+		pass(time.Minute)
+		select {
+		case status := <-statuses:
+			equal(t, "while the others wait", status, http.StatusServiceUnavailable)
+		default:
+			t.Error("all loads were let in")
+		}
+		hold.Release()
+		synctest.Wait()
 	})
 }
