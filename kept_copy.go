@@ -66,7 +66,7 @@ type keeping struct {
 	old     *View
 	parting *kept.Parting
 	note    kept.Note
-	largest int64  // record
+	largest int64  // record or commit
 	dropped uint64 // records of streams that the winner has deleted
 }
 
@@ -111,6 +111,9 @@ func (k *keeping) copy(ctx context.Context) (dir string, err error) {
 	return dir, err
 }
 
+// keptRecordBytes is more than a record takes beside its contents, as a part of its own.
+const keptRecordBytes = 256
+
 // survey reads the old store, and writes into the note how it differs from the winner.
 func (k *keeping) survey(ctx context.Context) error {
 	v := &View{fs: k.fs, fetches: newFetchPool(maxFetches, maxRemoteFetches), opts: *k.opts}
@@ -137,9 +140,17 @@ func (k *keeping) survey(ctx context.Context) error {
 	}
 	reach := l.ledger.Reach()
 	l.ledger.Read(func(c *catalog.Catalog) { k.parting = kept.Part(c, k.theirs.catalog, reach) }) // c stays as it is
+	// size is that of the present record, and of those before it in its commit.
+	var size int64
+	var commit uint64
 	err = k.read(ctx, func(r *StreamRecord) error {
 		k.parting.See(r.id, uint64(r.Seq), r.Place)
-		k.largest = max(k.largest, int64(len(r.Data)))
+		if r.Commit.Records == 0 || r.Commit.Place != commit {
+			size, commit = 0, r.Commit.Place
+		}
+		entry := r.Entry()
+		size += int64(entry.Size()) + keptRecordBytes
+		k.largest = max(k.largest, size)
 		return nil
 	}, func(c *CorruptError) error {
 		s, _, err := v.state(c.Stream)
@@ -201,6 +212,15 @@ func (k *keeping) write(ctx context.Context, s *Store) ([]byte, error) {
 		}
 		streams[n.Name], n.In, left = st, st.lane.Ordinal, left+kept.Count(n.Seqs)
 	}
+	var gathered Commit // the records of one commit, or one other record
+	var place uint64
+	flush := func() (err error) {
+		if len(gathered.Append) > 0 {
+			_, err = s.Commit(ctx, &gathered)
+		}
+		gathered = Commit{Ack: AckAccepted}
+		return err
+	}
 	sum := sha256.New()
 	err := k.read(ctx, func(r *StreamRecord) error {
 		if !k.parting.Keeps(r.id, uint64(r.Seq), r.Place) {
@@ -214,9 +234,16 @@ func (k *keeping) write(ctx context.Context, s *Store) ([]byte, error) {
 		if streams[r.Stream] == nil {
 			return errReadsDiffer
 		}
-		_, err := streams[r.Stream].AppendBatch(ctx, &Batch{Records: []Entry{r.Entry()}, Ack: AckAccepted})
+		var err error
+		if r.Commit.Records == 0 || r.Commit.Place != place {
+			err, place = flush(), r.Commit.Place
+		}
+		gathered.Append = append(gathered.Append, Part{Stream: r.Stream, Records: []Entry{r.Clone().Entry()}})
 		return err
 	}, func(*CorruptError) error { return nil })
+	if err == nil {
+		err = flush()
+	}
 	if err == nil && left != 0 {
 		err = errReadsDiffer
 	}

@@ -99,9 +99,9 @@ func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error
 	if a.writes = true; a.server == nil && !holdsStore(ctx, a.dir) {
 		return usagef("name the machine that leads with --server", "%s holds no store, so this machine does not lead", a.dir)
 	}
-	run := func(open againOpener) error {
+	run := func(store committer, open againOpener) error {
 		for _, k := range all {
-			g := &again{Dir: filepath.Join(a.dir, k.Dir), kept: k, open: open, note: a.note, equal: equal}
+			g := &again{Dir: filepath.Join(a.dir, k.Dir), kept: k, store: store, open: open, note: a.note, equal: equal}
 			if err := g.run(ctx); errors.Is(err, errEqual) {
 				return err
 			} else if err != nil {
@@ -115,7 +115,8 @@ func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error
 		return nil
 	}
 	var far *remote
-	_, err := a.withStoreOr(ctx, false, func(s *aof.Store) error { return run(openerOfStore(s)) }, func() (err error) {
+	here := func(s *aof.Store) error { return run(s, openerOfStore(s)) }
+	_, err := a.withStoreOr(ctx, false, here, func() (err error) {
 		far, err = a.connect(ctx, "", false)
 		return err
 	})
@@ -123,7 +124,7 @@ func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error
 		return err
 	}
 	defer far.close()
-	return run(openerOfServer(far))
+	return run(far.client, openerOfServer(far))
 }
 
 // holdsStore reports whether a directory has a store. The directory of a follower has none, and must not get one.
@@ -146,6 +147,7 @@ type again struct {
 
 	equal   string // the flag
 	kept    aof.Kept
+	store   committer
 	open    againOpener
 	note    noter
 	targets map[string]*againTarget // a stream that is left out has none
@@ -233,7 +235,8 @@ func (g *again) find(ctx context.Context, v *aof.View, state *againState) error 
 	return nil
 }
 
-// send appends the records in their order. A batch has records of one stream that follow each other.
+// send appends the records in their order. A batch has records of one stream that follow each other. The
+// records of a commit go together.
 func (g *again) send(ctx context.Context, v *aof.View) error {
 	r, err := v.StoreReader(ctx, aof.StoreReaderOptions{})
 	if err != nil {
@@ -241,6 +244,7 @@ func (g *again) send(ctx context.Context, v *aof.View) error {
 	}
 	defer func() { _ = r.Close() }() // which never fails
 	var batch []aof.Entry
+	var commit []aof.StreamRecord
 	var to *againTarget
 	size := 0
 	for rec, err := range r.All(ctx) {
@@ -250,6 +254,20 @@ func (g *again) send(ctx context.Context, v *aof.View) error {
 		t := g.targets[rec.Stream]
 		if t == nil {
 			g.LeftOut++
+			continue
+		}
+		if len(commit) > 0 && rec.Commit.Place != commit[0].Commit.Place {
+			if err := g.appendCommit(ctx, commit); err != nil {
+				return err
+			}
+			commit = nil
+		}
+		if rec.Commit.Records > 0 {
+			if err := g.append(ctx, to, batch); err != nil {
+				return err
+			}
+			rec.Record = rec.Clone()
+			batch, to, commit = nil, nil, append(commit, rec)
 			continue
 		}
 		if takeEqual(t.got, &rec.Record) {
@@ -265,7 +283,7 @@ func (g *again) send(ctx context.Context, v *aof.View) error {
 		}
 		batch = append(batch, entry)
 	}
-	return g.append(ctx, to, batch)
+	return cmp.Or(g.append(ctx, to, batch), g.appendCommit(ctx, commit)) // at most one of them has records
 }
 
 // append appends those records of a batch that the stream lacks. The condition keeps out a request of an earlier

@@ -18,6 +18,7 @@ import (
 
 // keep puts a kept store into the directory, and returns its path. Each record is in the stream that its first letter
 // names. Stream a had records before, b was created too late, and the deletion of c was taken back.
+// Records that are joined by a plus are one commit.
 func (c *cli) keep(records ...string) string {
 	ctx, dir := c.t.Context(), filepath.Join(c.dir, "kept", "20260102T030405Z")
 	s, err := aof.Open(ctx, dir, nil)
@@ -27,9 +28,12 @@ func (c *cli) keep(records ...string) string {
 		c.must(err)
 	}
 	for _, r := range records {
-		st, err := s.Stream(ctx, r[:1])
-		c.must(err)
-		_, err = st.AppendBatch(ctx, &aof.Batch{Records: []aof.Entry{{Data: []byte(r), EventTime: time.Unix(7, 7)}}})
+		var commit aof.Commit
+		for text := range strings.SplitSeq(r, "+") {
+			entry := aof.Entry{Data: []byte(text), EventTime: time.Unix(7, 7)}
+			commit.Append = append(commit.Append, aof.Part{Stream: text[:1], Records: []aof.Entry{entry}})
+		}
+		_, err = s.Commit(ctx, &commit)
 		c.must(err)
 	}
 	c.must(s.Close())
@@ -98,6 +102,25 @@ func TestKeptRecordsThatTheirWriterSentAgainAreNotAppendedUnasked(t *testing.T) 
 		if got := c.ok("cat", "a"); got != want {
 			t.Errorf("with %s, the stream has %q", what, got)
 		}
+	}
+}
+
+// Half a transfer must not be appended, nor skipped.
+func TestAKeptCommitIsAppendedWholeAndOnce(t *testing.T) {
+	for sentAgain, want := range map[string]string{"a8\n": "a8\na8\na9\na8\n", "a8\na9\n": "a8\na9\na8\n"} {
+		c := newCLI(t)
+		c.okPipe("1\n2\n3\n4\n5\n6\n7\n"+sentAgain, "append", "a")
+		c.ok("trim", "a", "--before", "8")
+		dir := c.keep("a8+a9", "b1", "b2+a8")
+		c.wantText(c.run("kept", "append", "--equal", "skip").stdout, "records appended again")
+		state, err := readAgain(dir)
+		state.Done = time.Time{} // as if the command had been interrupted at its end
+		c.must(errors.Join(err, state.write(dir)))
+		c.wantText(c.ok("kept", "append"), ": 0 records appended again")
+		if got := c.ok("cat", "a") + c.ok("cat", "b"); got != want+"b1\nb2\n" {
+			t.Errorf("after %q was sent again, the store has %q", sentAgain, got)
+		}
+		c.wantText(c.ok("cat", "b", "--from", "2", "--json"), `"records":2`)
 	}
 }
 

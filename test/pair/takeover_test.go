@@ -167,6 +167,40 @@ func TestAMachineThatTakesBackKeepsOnlyWhatTheBucketLacks(t *testing.T) {
 	})
 }
 
+// The first commit is in the bucket, the second only on the disk of the former leader.
+func TestATakeoverJustBehindACommit(t *testing.T) {
+	inWorld(t, func(w *world) {
+		a, b := w.pair()
+		for _, ack := range []aof.Ack{aof.AckBucket, aof.AckDurable} {
+			records := []aof.Entry{{Data: []byte(ack.String())}}
+			parts := []aof.Part{{Stream: a.stream().Name(), Records: records}, {Stream: "t", Records: records}}
+			_, err := a.store.Commit(kit.Ctx, &aof.Commit{Ack: ack, Append: parts})
+			kit.Expect(w.T, "commit", err, nil)
+			a.line.cut.Store(true)
+		}
+		a = a.dies()
+		b.leads(waits+looks).has("one", "bucket")
+		if got := kit.Stream(w.T, b.store, "t").Bounds().Durable; got != 1 {
+			w.Errorf("the other stream has %d records", got)
+		}
+		b.end()
+		a.start().leads(waits + looks)
+		kept, err := aof.ListKept(w.Context(), "a", a.opts)
+		if err != nil || len(kept) != 1 {
+			w.Fatalf("%+v, %v", kept, err)
+		}
+		v, err := aof.Inspect(w.Context(), "kept", &aof.Options{FS: fsys.Sub(a.disk, kept[0].Dir)})
+		kit.Expect(w.T, "inspect", err, nil)
+		defer func() { kit.Expect(w.T, "close", v.Close(), nil) }()
+		r, err := v.Reader("t", aof.ReaderOptions{})
+		kit.Expect(w.T, "read", err, nil)
+		if rec, err := r.Next(w.Context()); err != nil || rec.Commit != (aof.CommitRef{Place: 1, Index: 1, Records: 2}) {
+			w.Errorf("the kept record is %+v, %v", rec, err)
+		}
+		kit.Expect(w.T, "close", r.Close(), nil)
+	})
+}
+
 // The listing for the deletion of the former chain is answered when the new chain has begun.
 func TestASlowSweepAfterATakeoverSparesTheNewTail(t *testing.T) {
 	inWorld(t, func(w *world) {
