@@ -130,7 +130,7 @@ func (j *Journal) Store() [16]byte { return j.store }
 // Identity distinguishes the lane's stream, made at createdMs under name, from every other stream of any store. The
 // ordinal alone does not: a restored store gives out again the ordinals that its bucket did not know.
 func (j *Journal) Identity(l *Lane, name string, createdMs int64) uint64 {
-	b := binary.LittleEndian.AppendUint32(j.store[:], l.Ordinal)
+	b := binary.LittleEndian.AppendUint32(append(make([]byte, 0, 128), j.store[:]...), l.Ordinal) // on the stack
 	b = binary.LittleEndian.AppendUint64(b, uint64(createdMs))
 	sum := sha256.Sum256(append(b, name...))
 	return binary.LittleEndian.Uint64(sum[:])
