@@ -2,7 +2,7 @@
 # continuous integration run the same lines.
 
 .DEFAULT_GOAL := help
-.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair upgrade alerts bench page bench-quick bench-against baseline demo man dist deb dist-test cross ci clean
+.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-send upgrade alerts bench page bench-quick bench-against baseline demo man dist deb dist-test cross ci clean
 
 BENCHTIME ?= 1s
 OUT ?= bench/results
@@ -40,6 +40,9 @@ soak: soak-pair ## Two hours of mixed load, kills and full disks (root; without,
 
 soak-pair: ## The first part of soak: 200 takeovers of a pair over a real S3 server (root; without, a proxy cuts the lines)
 	cd object/s3/s3test && AOF_SOAK=$${AOF_SOAK:-2h} go test -count=1 -v -timeout 0 -run '^TestAPairIsTakenOver'
+
+soak-send: ## Forty stores send to a server for ten minutes, while they are killed, cut off and lose disks: AOF_SOAK=1m is shorter
+	SOAK_SEND=$${AOF_SOAK:-10m} go test -count=1 -v -timeout 0 -run '^TestSendersThatAreKilled' ./aofcmd
 
 alerts: ## Run the alerts of ops/prometheus on stores to which it does what each is about; builds Prometheus first
 	.ci/run alerts

@@ -125,7 +125,7 @@ These verbs need the store for themselves: append, commit, cat, seal, upload, hy
 evict, trim, retention run, retention set, rm, forget, mend, kept append and serve. While
 aof serve has it open, all but serve work as well, through the server. The verbs ls, info,
 segments, verify, backup, journal, retention show, retention plan, cat --read-only and cat -f
-only look. They take no lock, so they work alongside a running program and on a read-only
+only look, and so does send. They take no lock, so they work alongside a running program and on a read-only
 disk, and show the state at the moment they start. So does cat where the program that has the
 store open runs no verbs.
 
@@ -186,7 +186,7 @@ func (a *app) rootCommand() *cobra.Command {
 		a.lsCommand(), a.infoCommand(), a.topCommand(), a.segmentsCommand(), a.verifyCommand(), a.journalCommand(),
 		a.sealCommand(), a.trimCommand(), a.retentionCommand(), a.rmCommand(), a.forgetCommand(),
 		a.uploadCommand(), a.hydrateCommand(), a.evictCommand(), a.backupCommand(), a.mendCommand(), a.restoreCommand(), a.probeCommand(),
-		a.serveCommand(), takeCommand(a), keptCommand(a), a.tokenCommand(),
+		a.serveCommand(), takeCommand(a), keptCommand(a), sendCommand(a), a.tokenCommand(),
 		a.configCommand(), a.versionCommand(), a.completionCommand(), a.manCommand(),
 		a.benchCommand(), a.demoCommand(), a.demoWriterCommand(),
 	)

@@ -85,6 +85,8 @@ func (a *app) completeAll(root *cobra.Command) {
 			cmd.ValidArgsFunction = cobra.FixedCompletions(shellNames(), cobra.ShellCompDirectiveNoFileComp)
 		case cmd.Name() == "journal":
 			cmd.ValidArgsFunction = cobra.FixedCompletions(journalWords, cobra.ShellCompDirectiveNoFileComp)
+		case cmd.Name() == "send":
+			cmd.ValidArgsFunction = completeSend(a)
 		case cmd.Name() == "retention":
 			cmd.ValidArgsFunction = a.completeRetention
 		case strings.HasPrefix(strings.TrimPrefix(word, "["), "STREAM"):

@@ -55,7 +55,7 @@ lag_records is absent if a program has the store open:
 
 "pins" (pinned_by) names the streams that keep the oldest sealed file without a pack from
 being removed. If the store is full, trim these streams first.
-` + infoStoreHelp,
+` + infoStoreHelp + infoSendingHelp,
 		Example: "  aof info orders\n  aof info orders --json\n  aof info --json | jq .queues.upload",
 		Args:    arguments(0, 1, "[STREAM]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -79,6 +79,7 @@ type infoReport struct {
 	Runs   []fileReport `json:"in_files"`
 	InPack []packReport `json:"in_packs"`
 	Pinned []string     `json:"pinned_by"` // streams with records in the oldest sealed file that lies in no pack, eight at most
+	Sends  []wire.Sends `json:"sends,omitempty"`
 }
 
 // paceReport is when the records of a stream came and how fast.
@@ -106,7 +107,13 @@ func (a *app) info(ctx context.Context, v *aof.View, name string) error {
 	}
 	files := reportFiles(v.Files(), name)
 	packs := reportPacks(v.Packs(), v.Files(), name)
-	report := infoReport{reportView(a.dir, v), wire.OfStream(info), pace, reportKept(retention, own), files, packs, v.Pinned()}
+	sends, err := sendsOf(v, name)
+	if err != nil {
+		return err
+	}
+	report := infoReport{
+		reportView(a.dir, v), wire.OfStream(info), pace, reportKept(retention, own), files, packs, v.Pinned(), sends,
+	}
 	report.Pinned = slices.DeleteFunc(report.Pinned, func(other string) bool { return a.may(aofhttp.List, other) != nil })
 	var parts []aof.PlaceInfo
 	screen := screenOf(a.out)
@@ -144,7 +151,7 @@ func (a *app) info(ctx context.Context, v *aof.View, name string) error {
 		if a.bucket != "" {
 			rows = knownToBucket(rows)
 		}
-		table(w, rows...)
+		table(w, append(rows, sendsRows(&a.clock, sends)...)...)
 	})
 }
 

@@ -64,6 +64,9 @@ type storeReport struct {
 	Full    string   `json:"full,omitempty"`  // why no further file of the journal can be made
 	Pinned  []string `json:"pinned_by"`       // as in infoReport
 	PinWarm []string `json:"packs_pinned_by"` // streams with records in the oldest pack on the disk, eight at most
+
+	Sends []wire.Sends `json:"sends,omitempty"`
+	sendersReport
 }
 
 // clearReport is what has to be written again because of what was deleted or trimmed in it.
@@ -128,6 +131,11 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 			r.Gone = goneDirectory(a.settings.Given.Bucket)
 		}
 	}
+	var err error
+	if r.Sends, err = sendsOf(v, ""); err != nil {
+		return err
+	}
+	r.sendersReport = sendersOf(ctx, v)
 	var full *aof.FullError
 	if err := v.Full(); errors.As(err, &full) {
 		r.Full = sentences(checkup.Reason(full.Err))
@@ -165,7 +173,7 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 		if a.bucket != "" || follows(a) {
 			rows = knownToBucket(rows)
 		}
-		table(w, rows...)
+		table(w, slices.Concat(rows, sendsRows(&a.clock, r.Sends), r.sendersReport.rows(&a.clock))...)
 	})
 }
 

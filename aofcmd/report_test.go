@@ -37,6 +37,7 @@ func TestAChangeIsNoFailureBecauseItsReportCannotBeWritten(t *testing.T) {
 	bucket := fileURL(t.TempDir())
 	tried := []string{
 		"help", "ls", "info", "segments", "verify", "journal", "cat", "probe", "config", "version", "completion", "man", "bench", "demo", "demo-writer", "serve", "top",
+		"send",         // repeating it doubles nothing
 		"take", "kept", // they need a pair, and repeating them changes nothing
 	}
 	for _, row := range []struct{ args, report string }{

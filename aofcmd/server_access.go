@@ -97,7 +97,7 @@ func ofBackup(args []string) (aofhttp.Right, string, error) {
 }
 
 // needsNoStore are the verbs that mean this machine wherever the store is.
-var needsNoStore = []string{"aof", "help", "version", "completion", "man", "probe", "bench", "demo", "demo-writer", cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd}
+var needsNoStore = []string{"aof", "send", "help", "version", "completion", "man", "probe", "bench", "demo", "demo-writer", cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd}
 
 // asksItself are the verbs that ask a server by themselves, instead of running there.
 var asksItself = []string{"kept", "top"}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/checkup"
+	"github.com/aof2/aof/internal/sent"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -22,8 +23,10 @@ const bucketWait = time.Second
 func (c *call) describeStore() error {
 	ctx, cancel := context.WithTimeout(c.ctx(), bucketWait)
 	defer cancel()
+	_, noSenders := c.h.store.Stream(ctx, sent.Stream)
 	err := c.h.store.CheckBucket(ctx) // the stats have what it found
 	now := c.h.now(err != nil && ctx.Err() != nil)
+	now.HasSenders = noSenders == nil
 	return c.answer(http.StatusOK, &now)
 }
 
@@ -64,6 +67,8 @@ func (h *Handler) now(awaited bool) wire.Now {
 	}
 	state.Pair, state.UploadEvery = wire.OfPair(s), s.Options().UploadEvery
 	state.Kept = h.kept()
+	servers, _ := s.Sending().Servers() // a directory that cannot be listed shows in other findings
+	state.Sends = wire.OfSends(servers, "")
 	state.Next = s.Full()
 	short := errors.Is(state.Next, aof.ErrFull) || errors.Is(state.Writable, aof.ErrFull)
 	if state.IsTight() {
@@ -74,6 +79,7 @@ func (h *Handler) now(awaited bool) wire.Now {
 		DiskFree: free, DiskSize: size, DiskLacks: max(checkup.Lacks(state.Writable), checkup.Lacks(state.Next)), Short: short, Appends: stats.Appends, Records: stats.Records, Bytes: stats.Bytes, Syncs: stats.Syncs, Event: h.events.newest(),
 	}
 	now.SetPair(state.Pair)
+	now.Sends = state.Sends
 	since, verified := h.watch.state()
 	now.Killed = !recovery.Clean && !recovery.Fresh && (h.o.History == nil || !h.o.History.closed)
 	now.Killed = now.Killed && isOwnPast(s)

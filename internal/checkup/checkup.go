@@ -40,6 +40,7 @@ type State struct {
 	Pair        *wire.Pair    // nil without a lease
 	UploadEvery time.Duration // of a pair
 	Kept        []aof.Kept    // the records that takeovers took back from this machine
+	Sends       []wire.Sends  // the servers that the store sends to
 
 	Inodes, FreeInodes uint64 // of the disk; 0 if they are not known, or if the file system has no limit
 
@@ -65,7 +66,7 @@ const (
 // Kinds are those of all findings.
 var Kinds = []string{
 	"backup", "bucket", "certificate", "clock", "damage", "disk", "fenced", "fills-up", "full", "held", "not-uploading", "only-here", "read-only", "refused", "silent", "slow", "surge", "unchecked",
-	"behind", "follower-stuck", "kept", "lapsed", "no-follower", "same-name", "takeover",
+	"behind", "follower-stuck", "kept", "lapsed", "no-follower", "same-name", "takeover", "unsent",
 }
 
 // Findings are what is wrong, the most urgent first. Among those that are equally urgent, causes come before what they cause.
@@ -76,11 +77,13 @@ func (s *State) Findings() []wire.Finding {
 		(*State).kept,
 		(*State).readOnly, (*State).full, (*State).backup, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).inodes, (*State).notUploading,
 		(*State).unable, (*State).clock, (*State).alone, (*State).held, (*State).surges, (*State).silent, (*State).slow, (*State).unchecked,
+		(*State).unsent,
 	} {
 		if f := look(s); f != nil {
 			found = append(found, *f)
 		}
 	}
+	s.sendFirst(found)
 	slices.SortStableFunc(found, func(a, b wire.Finding) int {
 		switch {
 		case a.Urgent == b.Urgent:

@@ -38,6 +38,7 @@ func writeDebian(src *source, g *guide, t target, own debianFiles, dir, packed s
 		{name: "/usr/lib/systemd/system/aof.socket", from: filepath.Join(units, "aof.socket")},
 		{name: "/usr/lib/systemd/system/aof.service.d/package.conf", from: filepath.Join(ours, "package.conf")},
 		{name: "/etc/needrestart/conf.d/aof.conf", from: filepath.Join(ours, "needrestart.conf")},
+		{name: "/usr/share/aof/aof-send.service", from: filepath.Join(units, "aof-send.service")},
 		{name: "/usr/share/aof/alerts.yml", from: filepath.Join(src.dir, "ops/prometheus/alerts.yml")},
 		{name: "/usr/share/aof/dashboard.json", from: filepath.Join(src.dir, "ops/grafana/aof.json")},
 		{name: "/usr/share/doc/aof/copyright", data: own.copyright},

@@ -96,6 +96,7 @@ func makePackages(ctx context.Context, src *source, guide *guide, t target, dir,
 		files = append(files,
 			file{name: "Containerfile", from: filepath.Join(src.dir, "ops/container/Containerfile")},
 			file{name: "systemd/aof.service", from: filepath.Join(src.dir, "ops/systemd/aof.service")},
+			file{name: "systemd/aof-send.service", from: filepath.Join(src.dir, "ops/systemd/aof-send.service")},
 			file{name: "systemd/aof.socket", from: filepath.Join(src.dir, "ops/systemd/aof.socket")})
 	}
 	name := "aof_" + strings.TrimPrefix(guide.version, "v") + "_" + t.os + "_" + t.arch

@@ -6,6 +6,7 @@ import {inline, section} from './manual.js';
 import {Hour, Plot} from './plot.js';
 import {ago, aheadOfHere, count, lasting, local, many, moment, now, rate, size} from './words.js';
 import {storeActions} from './actions.js';
+import {showSending} from './sending.js';
 
 const queues = {
   prepare: ['file to prepare', 'files to prepare'], seal: ['file to seal', 'files to seal'], cut: ['file to compress', 'files to compress'],
@@ -16,6 +17,7 @@ const queues = {
 const ofStreams = ['damage', 'full', 'fills-up', 'surge', 'silent', 'held']; // findings that the list of streams marks
 const growthTold = 600_000; // records come in for so long before anybody can tell when it is full
 const startHolds = 3_600_000; // for how long a start is told
+const sendersHold = 6000; // until the list of senders is asked for again
 const clocksDiffer = 60_000; // by more than that is told
 
 export class Now {
@@ -41,24 +43,34 @@ export class Now {
     };
     this.room = el('section.room', {'aria-label': 'Room'});
     this.rest = el('section.rest', {'aria-label': 'Work and copies'});
+    this.sending = el('section.sending', {'aria-label': 'Sending', hidden: true});
     this.noHistory = el('p.small', {hidden: true}, 'The program that has this store keeps no history, so the plots begin when the page was opened. See aofhttp.History.');
     this.unknown = el('p.small', {hidden: true}, 'Grey: not known. No program ran then, or it was killed before it had saved its numbers.');
     this.node = el('div', null, el('h1.away', null, 'Now'), this.clocks, this.bucket, this.lease, this.verdict, this.start, el('section.plots', {'aria-label': 'The last hour'}, Object.values(this.plots).map((p) => p.node)),
-      this.noHistory, this.unknown, el('div.halves', null, this.room, this.rest), app.may('admin') || app.may('watch') ? storeActions(app) : null);
+      this.noHistory, this.unknown, el('div.halves', null, this.room, this.rest), this.sending, app.may('admin') || app.may('watch') ? storeActions(app) : null);
     this.seconds = 10;
     this.hour = new Hour(this.seconds);
     this.after = 0;
+    this.sendersAt = 0;
   }
 
   /** One request: the samples that are new, or else how the store is. */
   async look() {
     const store = this.app.store;
     if (store && !this.own && (store.newest_sample > this.after || store.started !== this.started)) return this.history();
+    if (store?.has_senders && Date.now() - this.sendersAt >= sendersHold) return this.askSenders();
     await this.app.lookAtStore();
   }
 
   async begin() {
     await Promise.all([this.app.lookAtStore(), this.history()]);
+    if (this.app.store?.has_senders) await this.askSenders();
+  }
+
+  async askSenders() {
+    this.sendersAt = Date.now();
+    this.senders = (await ask('v1/senders')).senders;
+    showSending(this.sending, this.app.store.sends, this.senders);
   }
 
   async history() {
@@ -102,6 +114,7 @@ export class Now {
     this.unknown.hidden = this.own || !this.hour.watched().includes(false);
     this.showRoom(s);
     this.showRest(s);
+    showSending(this.sending, s.sends, this.senders);
   }
 
   // What the server would have kept, from two answers.

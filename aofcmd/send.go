@@ -1,0 +1,195 @@
+package aofcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/wire"
+)
+
+const sendHelp = `Send the streams of the store to the aof serve at URL: each record once, in order, with its
+headers and event time, and commits whole. Without STREAM, all streams are sent, also later
+ones. A STREAM that ends in * stands for all that begin so. For a pair, URL is both, with a
+comma between them.
+
+send goes on until it is ended, and waits for a server that is away. With --once, it ends
+when the server has all that was there at the start, in its bucket if it has one. It takes
+no lock: a program can have the store open, or start and end meanwhile. It may be killed at
+any moment, because the server knows how far it has come.
+
+The secret of a token is in AOF_TOKEN, or in the file that --token-file names. The token
+needs the rights append and create for the names at the server. For a certificate of your
+own, SSL_CERT_FILE names the file of the authority.
+
+From the first start on, retention keeps the records that the server does not have, also
+while send does not run. If the store gets full, appends fail. --stop ends that for one URL,
+and ends a send that is running. aof info shows the URLs, and how far each has come.
+
+The exit code is 4 if the server refuses the token or is too old, and 2 if it is the store
+itself. With --once, it is also 4 if the server cannot be reached, and not 0 if a stream
+could not be sent. Gaps and parted histories are notes: sending goes on.
+
+With --json, the report at the end counts what this command has sent. gaps and parted are
+as in aof info. --stop reports the records that retention no longer keeps:
+  {"server":"https://centre","records":2,"bytes":90,"seconds":0.2,
+   "gaps":[{"stream":"s","first":1,"last":9}],
+   "parted":[{"stream":"s","after":20,"into":"s@1a2b3c4d"}]}
+  {"server":"https://centre","unsent_records":3}`
+
+const sendExample = `  aof send https://centre.example:4637 --prefix till-7/ --token-file till-7.token
+  aof send https://centre.example:4637 sales 'returns/*' --once
+  aof send --stop https://centre.example:4637`
+
+func sendCommand(a *app) *cobra.Command {
+	s, stop := &sender{app: a, told: map[string]bool{}}, false
+	cmd := a.jsonFlag(a.settingFlags(&cobra.Command{
+		Use:     "send URL [STREAM...]",
+		Short:   "Send the store's records to a server, whenever that can be reached",
+		Long:    sendHelp,
+		Example: sendExample,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if a.serverURL != "" {
+				return usagef("for example: aof send https://centre.example:4637 --dir DIR",
+					"aof send takes the URL as its first argument, without --server")
+			}
+			return arguments(1, mostSendArguments, "URL [STREAM...]")(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			all := wire.Addresses(args[0])
+			for i := range all {
+				all[i] = strings.TrimRight(all[i], "/")
+			}
+			s.url = strings.Join(all, ",")
+			if !stop {
+				return s.run(cmd.Context(), args[1:])
+			}
+			if len(args) > 1 || s.once || cmd.Flags().Changed("prefix") {
+				return usagef("for example: aof send --stop https://centre.example:4637",
+					"--stop takes nothing but the URL, and is for all streams")
+			}
+			a.writes = true
+			return a.withView(cmd.Context(), func(v *aof.View) error { return stopSending(a, v, args[0], s.url) })
+		},
+	}, bucketSetting))
+	cmd.Flags().StringVar(&s.options.Prefix, "prefix", "", "put `TEXT` before the name of each stream at the server")
+	cmd.Flags().StringVar(&s.options.Name, "name", "", "the `NAME` under which the server lists this store; "+
+		"the default is that of the machine")
+	cmd.Flags().BoolVar(&s.once, "once", false, "end when all is sent, or when the server cannot be reached")
+	cmd.Flags().BoolVar(&stop, "stop", false, "send no more to URL, and let retention trim what it does not have")
+	return cmd
+}
+
+const mostSendArguments = 1000
+
+// choose checks the command line, and fills in the options that follow from it.
+func (s *sender) choose(names []string) error {
+	if !strings.Contains(s.url, "://") {
+		return usagef("for example: aof send https://centre.example:4637 sales", "%s is no URL of a server", quoteName(s.url))
+	}
+	s.far = &app{tokenFile: s.app.tokenFile}
+	if err := parseServers(s.far, s.url); err != nil {
+		if f, is := errors.AsType[*failure](err); is {
+			f.do = strings.Replace(f.do, "--server", "aof send", 1)
+		}
+		return err
+	}
+	for _, name := range names {
+		if err := checkName(name); err != nil {
+			return err
+		}
+		s.options.Names = append(s.options.Names, name)
+	}
+	if s.options.Prefix != "" {
+		if err := checkName(s.options.Prefix + "s"); err != nil {
+			return usagef("for example: --prefix till-7/", "no name of a stream can begin with %s", quoteName(s.options.Prefix))
+		}
+	}
+	if s.options.Name == "" {
+		s.options.Name, _ = os.Hostname() // without one, the server shows the name of the token
+	}
+	return s.far.readSecret()
+}
+
+// greet tells of mistakes that cannot be refused: names that match nothing, and other URLs that records are kept for.
+func (s *sender) greet(v *aof.View) error {
+	for _, name := range s.options.Names {
+		if _, err := v.Stream(name); err != nil && !strings.HasSuffix(name, "*") {
+			s.app.note("there is no stream %s yet; it is sent once there is", quoteName(name))
+		}
+	}
+	servers, err := v.Sending().Servers()
+	for _, other := range servers {
+		if other.Server != s.url && other.Reached.IsZero() {
+			s.app.note("the store also keeps records for %s, which has never answered. If that URL is wrong: "+
+				"`aof send --stop %[1]s`", quoteName(other.Server))
+		}
+	}
+	return err
+}
+
+type stopReport struct {
+	Server string `json:"server"`
+	Unsent uint64 `json:"unsent_records"`
+}
+
+// stopSending takes any of the spellings of a URL, because a program may have given another one than send does.
+func stopSending(a *app, v *aof.View, spellings ...string) error {
+	servers, err := v.Sending().Servers()
+	if err != nil {
+		return err
+	}
+	var known []string
+	for _, to := range servers {
+		if known = append(known, to.Server); !slices.Contains(spellings, to.Server) {
+			continue
+		}
+		if err := v.Sending().Stop(to.Server); err != nil {
+			return err
+		}
+		return a.report(stopReport{to.Server, to.Unsent}, func(w io.Writer) {
+			fmt.Fprintf(w, "the store sends no more to %s", quoteName(to.Server))
+			if to.Unsent > 0 {
+				fmt.Fprintf(w, "; %s not there, and retention may trim them now", isAre(to.Unsent, "record"))
+			}
+			fmt.Fprintln(w)
+		})
+	}
+	do := "nothing has to be done: it sends nowhere"
+	if len(known) > 0 {
+		do = "name one that it sends to: " + quoteNames(known)
+	}
+	what := fmt.Sprintf("the store in %s does not send to %s", a.dir, quoteName(spellings[0]))
+	return &failure{code: exitNotFound, what: what, do: do, err: aof.ErrNotFound}
+}
+
+// token reads the secret anew for each request, because its file may get another one while send runs.
+func (s *sender) token(context.Context) (string, error) {
+	now := &app{tokenFile: s.far.tokenFile}
+	err := now.readSecret()
+	return now.secret, err
+}
+
+// completeSend offers the URLs that the store sends to, and then its streams.
+func completeSend(a *app) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, begun string) (urls []string, _ cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return a.completeStreams(true, false)(cmd, args, begun)
+		}
+		if v, err := aof.Inspect(cmd.Context(), a.dir, nil); err == nil {
+			servers, _ := v.Sending().Servers() // the verb will say what is wrong
+			for _, to := range servers {
+				urls = append(urls, to.Server)
+			}
+			_ = v.Close()
+		}
+		return urls, cobra.ShellCompDirectiveNoFileComp
+	}
+}
