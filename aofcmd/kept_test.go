@@ -120,7 +120,7 @@ func TestAKeptCommitIsAppendedWholeAndOnce(t *testing.T) {
 		if got := c.ok("cat", "a") + c.ok("cat", "b"); got != want+"b1\nb2\n" {
 			t.Errorf("after %q was sent again, the store has %q", sentAgain, got)
 		}
-		c.wantText(c.ok("cat", "b", "--from", "2", "--json"), `"records":2`)
+		c.wantText(c.ok("cat", "b", "--from", "2", "--format", "json"), `"records":2`)
 	}
 }
 
