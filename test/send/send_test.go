@@ -124,13 +124,18 @@ func (n *node) commits() string {
 
 func TestCommitsArriveWhole(t *testing.T) {
 	between(t, func(t *testing.T, till, centre *node) {
-		for range 12 { // three and a half fit into a request
-			till.commit("a", padded("a1", 12<<10), "kept", "k", "b", padded("b1", 12<<10), "a", padded("a2", 12<<10))
+		for i := range 12 {
+			size := (8 + i) << 10
+			till.commit("a", padded("a1", size), "kept", "k", "b", padded("b1", size), "a", padded("a2", size))
 			till.commit("b", "b2", "kept", "k")
 		}
 		_, err := till.trySend(centre, aofclient.SendOptions{Names: []string{"a", "b"}})
 		check(t, err)
-		equal(t, "commits", centre.commits(), strings.Repeat(strings.Repeat("a1b1a2b2", 3)+"|", 4))
+		got := centre.commits()
+		equal(t, "records", strings.ReplaceAll(got, "|", ""), strings.Repeat("a1b1a2b2", 12))
+		if strings.Count(got, "|") < 4 || strings.Contains(got, "1|") {
+			t.Errorf("the requests were %s", got)
+		}
 	})
 }
 
