@@ -89,7 +89,12 @@ func TestTheTableOfRights(t *testing.T) {
 func (f *far) ask(grants string, route aofhttp.Route, stream, query string) (status int, text string) {
 	f.t.Helper()
 	path := strings.NewReplacer("{stream}", stream, "{seq}", "1").Replace(route.Path)
-	r, err := http.NewRequestWithContext(f.t.Context(), route.Method, f.server.URL+path+query, nil)
+	load := `{"streams":[{"name":"` + stream + `","lacks":1}]}`
+	body := strings.NewReader(map[string]string{ // these routes have the stream in the body
+		"/v1/sent/cursors": `{"await":{"name":"` + stream + `"}}`,
+		"/v1/sent/records": string([]byte{0, 0, 0, byte(len(load))}) + load,
+	}[route.Path])
+	r, err := http.NewRequestWithContext(f.t.Context(), route.Method, f.server.URL+path+query, body)
 	if err != nil {
 		f.t.Fatal(err)
 	}
