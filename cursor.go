@@ -212,7 +212,8 @@ func (r *Reader) diverged(c Cursor, why string) error {
 }
 
 // Cursor returns the position right after the last record returned. If the reader has returned none, that is the
-// position where it begins. The last record stays valid.
+// position where it begins. The last record stays valid. With ReaderOptions.Types, a call that returns no record moves
+// the position over the records that it has passed.
 func (r *Reader) Cursor() Cursor {
 	r.settle()
 	return r.at

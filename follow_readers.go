@@ -37,7 +37,7 @@ func (r *Reader) moveOn(o ReaderOptions) error {
 	if err != nil {
 		return err
 	}
-	o.LocalOnly, o.Undurable, o.InBucket = r.localOnly, r.origin.undurable, r.origin.inBucket
+	o.LocalOnly, o.Undurable, o.InBucket, o.Types = r.localOnly, r.origin.undurable, r.origin.inBucket, r.types
 	next, err := st.open(withAccount(context.Background(), r.account), o)
 	if err != nil {
 		return err

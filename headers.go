@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -128,3 +129,72 @@ func (r *Record) setAttributes(stored *segment.Record, lastType *string) error {
 	}
 	return nil
 }
+
+// TypeSet selects records by their Type. The zero TypeSet selects all records.
+type TypeSet struct {
+	types *[]string // a pointer, so that ReaderOptions can be compared
+}
+
+// MaxTypes is how many types a reader can ask for.
+const MaxTypes = 256
+
+// Types returns the set that selects the records with one of these types. Types are compared exactly, in letter case
+// too. The type "" selects the records that have none. Without any type, the set selects all records.
+func Types(types ...string) TypeSet {
+	if len(types) == 0 {
+		return TypeSet{}
+	}
+	return TypeSet{new(slices.Clone(types))}
+}
+
+// List returns the types that the set was made of, or nil if it selects all records.
+func (s TypeSet) List() []string {
+	if s.types == nil {
+		return nil
+	}
+	return slices.Clone(*s.types)
+}
+
+// Has reports whether the set selects the records of this type.
+func (s TypeSet) Has(typ string) bool { return s.types == nil || slices.Contains(*s.types, typ) }
+
+// Check returns the ErrInvalid with which every reader refuses the set, or nil: it has more than MaxTypes types, or one
+// that no record can have.
+func (s TypeSet) Check() error {
+	if s.types == nil {
+		return nil
+	}
+	if n := len(*s.types); n > MaxTypes {
+		return invalidf("a reader can ask for %d types, not %d", MaxTypes, n)
+	}
+	for _, typ := range *s.types {
+		if err := checkLabel("the type", typ, MaxType); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// passes reports whether a set that is not zero leaves out the record with these attributes. It allocates nothing. A
+// record whose attributes cannot be decoded is not left out, so that the reader reports it.
+func (s TypeSet) passes(attrs []byte) bool {
+	var a segment.Attributes
+	if a.Decode(attrs) != nil {
+		return false
+	}
+	for _, typ := range *s.types {
+		if typ == string(a.Type) {
+			return false
+		}
+	}
+	return true
+}
+
+// errPassed says that a reader has moved over one record of a type that it was not asked for.
+var errPassed = errors.New("a record of another type")
+
+// mostPassed is how many records of other types one Try call passes at most.
+const mostPassed = 4096
+
+// passedMany returns the error of a Try call that has passed mostPassed records. The next call may follow at once.
+func passedMany() error { return &WouldBlockError{Kind: BlockHydration} }

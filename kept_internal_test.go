@@ -165,9 +165,10 @@ func TestRecordsThatOnlyOneMachineHadAreKept(t *testing.T) {
 			t.Errorf("events: %+v", m.events)
 		}
 	})
-	inBubble(t, "with their times and metadata", func(t *testing.T, m *machine) {
+	inBubble(t, "with their times, types, headers and metadata", func(t *testing.T, m *machine) {
 		own, now := time.Unix(7, 7), time.Now()
-		entries := []Entry{{Data: []byte("a3"), EventTime: own}, {Data: []byte("a4")}}
+		entries := []Entry{{Data: []byte("a3"), EventTime: own, Type: "paid"}, {Data: []byte("a4")}}
+		entries[1].Headers = []Header{{"by", "Ada"}}
 		_, err := m.stream("a").AppendBatch(t.Context(), &Batch{Records: entries})
 		m.must(err)
 		<-time.After(time.Hour)
@@ -178,6 +179,9 @@ func TestRecordsThatOnlyOneMachineHadAreKept(t *testing.T) {
 		var times []time.Time
 		for rec, err := range s.Read(t.Context(), StoreReaderOptions{ToNewest: true}) {
 			m.must(err)
+			if e := entries[len(times)]; rec.Type != e.Type || !slices.Equal(rec.Headers, e.Headers) {
+				t.Errorf("%+v was kept as %+v", e, rec)
+			}
 			times = append(times, rec.EventTime)
 		}
 		m.Store = s

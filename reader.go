@@ -34,6 +34,10 @@ type ReaderOptions struct {
 	To       Seq  // after this record, which may not exist yet; 0 means no end
 	ToNewest bool // after the newest record at the time of the call; at once if there is none
 
+	// Types selects records by their type, as in aof.Types("paid", "sent"). The Reader passes the others, and its Cursor
+	// moves over them. The beginning and the end count all records: Last: 100 gives the selected ones among the last 100.
+	Types TypeSet
+
 	// LocalOnly reads only from the local disk. For a record that is only in the bucket, the Reader returns a
 	// *NotLocalError and stays before that record.
 	LocalOnly bool
@@ -84,7 +88,7 @@ func (o *ReaderOptions) check() error {
 	if o.Undurable && o.InBucket {
 		return invalidf("ReaderOptions has Undurable and InBucket; use one of them")
 	}
-	return nil
+	return o.Types.Check()
 }
 
 // Reader reads the records of one stream in order: the durable ones, or with ReaderOptions.Undurable all accepted ones.
@@ -116,6 +120,7 @@ type Reader struct {
 	jumped  bool   // after a seek: the reader may not be reading in order
 	place   uint64 // of the record that was returned last
 
+	types    TypeSet
 	lastType string // the records of one type in a row share this string
 
 	undurable bool
@@ -129,7 +134,7 @@ func newReader(ctx context.Context, j *journal.Journal, known *ledger.Ledger, l 
 		return nil, err
 	}
 	r := &Reader{j: j, lane: l, name: name, to: o.To, ends: o.To != 0, fetches: p, account: memory.AccountOf(ctx), undurable: o.Undurable, localOnly: o.LocalOnly, epochs: epochs{ledger: known}}
-	r.at.Stream, r.gate = j.Identity(l, name, createdMs), gate
+	r.at.Stream, r.gate, r.types = j.Identity(l, name, createdMs), gate, o.Types
 	r.newCursor(1)
 	if err := r.begin(ctx, &o); err != nil {
 		r.cursor.Release()
@@ -263,7 +268,8 @@ func (r *Reader) step(rec *Record) error {
 }
 
 // find returns the next record if it is in memory. It returns errFill if the record is durable and has to be
-// fetched, io.EOF if the reader is past its end, and a *WouldBlockError if there is no further record yet.
+// fetched, io.EOF if the reader is past its end, and a *WouldBlockError if there is no further record yet. If
+// the record has another type than those asked for, find moves over it and returns errPassed.
 func (r *Reader) find() (*segment.Record, error) {
 	if r.lent != nil {
 		r.takeBack()
@@ -304,7 +310,11 @@ func (r *Reader) find() (*segment.Record, error) {
 		if held != nil {
 			return nil, r.holdBack(seq, held)
 		}
-		r.at.Seq, r.at.Epoch, r.seen, r.place = Seq(found.Seq), r.cursor.Epoch(), found, found.Place
+		r.at.Seq, r.at.Epoch, r.seen = Seq(found.Seq), r.cursor.Epoch(), found
+		if r.types.types != nil && r.types.passes(found.Attrs) {
+			return nil, errPassed
+		}
+		r.place = found.Place
 		return found, nil
 	}
 	r.settle()
@@ -354,25 +364,29 @@ func (r *Reader) gone() error {
 
 // TryNext returns the next record if it is in memory. Otherwise it starts fetching it and returns
 // WouldBlock(Hydration), or WouldBlock(Tail) if there is no further record yet. After the end that ReaderOptions set it
-// returns io.EOF.
+// returns io.EOF. With Types, it also returns WouldBlock(Hydration) after it has passed some thousand records.
 func (r *Reader) TryNext() (rec Record, err error) {
-	for {
-		if rec, err = r.tryNext(); err == nil || r.origin == nil {
+	for range mostPassed {
+		if rec, err = r.tryNext(); err == errPassed {
+			continue
+		}
+		if err == nil || r.origin == nil {
 			return rec, err
 		}
 		if err = r.goesOn(err); err != nil {
 			return rec, err
 		}
 	}
+	return Record{}, passedMany()
 }
 
-// tryNext is TryNext within one life.
+// tryNext is TryNext within one life, and for one record: it may return errPassed.
 func (r *Reader) tryNext() (rec Record, err error) {
 	if err = r.fetched(); err != nil {
 		return Record{}, err
 	}
-	if err = r.step(&rec); err == nil {
-		return rec, nil
+	if err = r.step(&rec); err == nil || err == errPassed {
+		return rec, err
 	}
 	if err != errFill {
 		var b *WouldBlockError
@@ -428,6 +442,12 @@ func (r *Reader) nextInto(ctx context.Context, rec *Record) (*segment.Record, er
 func (r *Reader) await(ctx context.Context, err error) error {
 	if err == errFill {
 		return r.fill(ctx)
+	}
+	if err == errPassed {
+		if ctx.Err() != nil {
+			return ctxerr.Error(ctx)
+		}
+		return nil
 	}
 	var b *WouldBlockError
 	if !errors.As(err, &b) {

@@ -120,7 +120,8 @@ func (r *Reader) All(ctx context.Context) iter.Seq2[Record, error] {
 }
 
 // Buffered reports whether the next record is in memory, so that Next returns it at once. If not, Next may wait, so
-// this is the time to flush or save the results so far. The record that was returned last stays valid.
+// this is the time to flush or save the results so far. The record that was returned last stays valid. With
+// ReaderOptions.Types the result is always false, because all records in memory may have other types.
 //
 //	for rec, err := range r.All(ctx) {
 //		...
@@ -131,7 +132,7 @@ func (r *Reader) All(ctx context.Context) iter.Seq2[Record, error] {
 func (r *Reader) Buffered() bool {
 	next := r.cursor.Seq()
 	return !r.closed && !r.resumes && r.cursor.HoldsMore() && !(r.ends && next > uint64(r.to)) &&
-		(r.gate == nil || next <= r.gate.last)
+		(r.gate == nil || next <= r.gate.last) && r.types == TypeSet{}
 }
 
 // overwritten is the text that, in stores for tests, replaces the data of a record that is no longer valid.

@@ -29,6 +29,10 @@ type StoreReaderOptions struct {
 	Names []string
 	Only  func(name string) bool // nil means every stream
 
+	// Types selects records by their type, as in ReaderOptions. The reader's Position moves over the others, and Last
+	// counts them too.
+	Types TypeSet
+
 	// Where to begin. Set at most one of these; the default is the oldest record.
 	After    Position  // after this position; ErrDiverged if another record is there now
 	FromTime time.Time // in each stream, the first record that the store accepted at this time or later
@@ -61,7 +65,7 @@ func (o *StoreReaderOptions) check() error {
 	if begins > 1 {
 		return invalidf("StoreReaderOptions has more than one of After, FromTime, Last and FromSeq; use one of them")
 	}
-	return nil
+	return o.Types.Check()
 }
 
 func (o *StoreReaderOptions) selects(name string) bool {
@@ -216,19 +220,29 @@ func (v *View) StoreReader(ctx context.Context, o StoreReaderOptions) (*StoreRea
 
 // TryNext returns the next record if it is in memory. Otherwise it starts fetching the records that decide which comes
 // next, and returns WouldBlock(Hydration), or WouldBlock(Tail) if there is no further record yet. After the end that
-// the options set it returns io.EOF.
-func (r *StoreReader) TryNext() (StreamRecord, error) { return r.next((*Reader).TryNext) }
+// the options set it returns io.EOF. With Types, it also returns WouldBlock(Hydration) after it has passed some
+// thousand records.
+func (r *StoreReader) TryNext() (rec StreamRecord, err error) {
+	for range mostPassed {
+		if rec, err = r.next((*Reader).tryNext); err != errPassed {
+			return rec, err
+		}
+	}
+	return StreamRecord{}, passedMany()
+}
 
 // Next returns the next record. It reads from the disk in the calling goroutine, and waits for the bucket, or for a new
 // record, until ctx ends or the store closes. After the end that the options set it returns io.EOF.
 func (r *StoreReader) Next(ctx context.Context) (StreamRecord, error) {
-	if ctx.Err() != nil {
-		return StreamRecord{}, ctxerr.Error(ctx)
-	}
 	for {
+		if ctx.Err() != nil {
+			return StreamRecord{}, ctxerr.Error(ctx)
+		}
 		rec, err := r.next((*Reader).nextHere)
 		if err == nil {
 			return rec, nil
+		} else if err == errPassed {
+			continue
 		}
 		var b *WouldBlockError
 		if !errors.As(err, &b) {
@@ -254,7 +268,8 @@ func (r *StoreReader) All(ctx context.Context) iter.Seq2[StreamRecord, error] {
 	}
 }
 
-// next returns the next record. It calls read to get the next record of one stream.
+// next returns the next record, or errPassed after one of another type. It calls read to get the next record of one
+// stream.
 func (r *StoreReader) next(read func(*Reader) (Record, error)) (rec StreamRecord, err error) {
 	for {
 		if rec, err = r.step(read); err == nil || r.closed || !outlived(r.life, r.j, err) {
@@ -303,7 +318,10 @@ func (r *StoreReader) step(read func(*Reader) (Record, error)) (StreamRecord, er
 			}
 			continue
 		}
-		r.last = s
+		if r.last = s; s.passed {
+			r.goOn()
+			return StreamRecord{}, errPassed
+		}
 		return StreamRecord{Record: s.record, Stream: s.name, Place: s.place, store: r.id, id: s.ordinal, from: r}, nil
 	}
 }
@@ -350,7 +368,8 @@ func (r *StoreReader) goOn() {
 
 // Position returns the position right after the last record returned. If the reader has returned none, it is the
 // position where the reader begins or, after io.EOF, the position after all records that there were. The last record
-// returned stays valid.
+// returned stays valid. With Types, a call that returns no record moves the position over the records that it has
+// passed.
 func (r *StoreReader) Position() Position {
 	if s := r.last; s != nil {
 		return Position{Store: r.id, Place: s.place, ID: s.ordinal, Record: s.reader.Cursor()}

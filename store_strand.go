@@ -34,6 +34,7 @@ type strand struct {
 	name    string
 	created int64
 	known   bool
+	passed  bool // the known record has another type than those asked for; record has only its seq
 	record  Record
 	gate    *bucketGate // nil without InBucket
 
@@ -82,6 +83,11 @@ func (r *StoreReader) find(s *strand, read func(*Reader) (Record, error)) error 
 			}
 		}
 		record, err := read(s.reader)
+		if s.passed = err == errPassed; s.passed {
+			s.place, s.known, s.record = s.reader.seen.Place, true, Record{Seq: s.reader.at.Seq}
+			r.ready.push(s)
+			return nil
+		}
 		if errors.Is(err, io.EOF) {
 			s.leave()
 			continue
@@ -134,7 +140,7 @@ func (r *StoreReader) open(s *strand) (later bool, err error) {
 		r.ready.push(s)
 		return true, nil
 	}
-	s.reader, err = r.reader(context.Background(), s, ReaderOptions{From: s.next, To: Seq(last)})
+	s.reader, err = r.reader(context.Background(), s, ReaderOptions{From: s.next, To: Seq(last), Types: r.options.Types})
 	return false, err
 }
 

@@ -49,6 +49,7 @@ func (c *Client) readAll(ctx context.Context, o *aof.StoreReaderOptions, yield f
 	if err != nil {
 		return err
 	}
+	types := o.Types.List()
 	var end *aof.Position // of a loop with ToNewest
 	for left := cmp.Or(o.Last, math.MaxUint64); ; {
 		begin.Set("prefix", o.Prefix)
@@ -61,6 +62,9 @@ func (c *Client) readAll(ctx context.Context, o *aof.StoreReaderOptions, yield f
 		}
 		if o.InBucket {
 			begin.Set("in_bucket", "true")
+		}
+		if types != nil {
+			begin["type"] = types
 		}
 		page, err := c.pageOfAll(ctx, begin, !o.ToNewest)
 		if err == nil && o.ToNewest && end == nil { // behind the first page, for which the server has counted the Last records
@@ -78,7 +82,9 @@ func (c *Client) readAll(ctx context.Context, o *aof.StoreReaderOptions, yield f
 				return nil
 			}
 		}
-		if o.ToNewest && len(page.records) == 0 {
+		// With types, a page without records may only have passed many others.
+		passed := types != nil && page.at.String() != begin.Get("after") && page.at.Place != 0
+		if o.ToNewest && len(page.records) == 0 && (!passed || page.at.Place >= end.Place) {
 			return nil
 		}
 		begin = url.Values{"after": {page.at.String()}}
@@ -107,7 +113,7 @@ func beginOf(o *aof.StoreReaderOptions) (url.Values, error) {
 	case o.LocalOnly:
 		return nil, fmt.Errorf("%w: a server does not read with LocalOnly", aof.ErrInvalid)
 	}
-	return begin, nil
+	return begin, o.Types.Check()
 }
 
 // pageOfAll is some records, and the place behind them.
@@ -140,7 +146,7 @@ func (c *Client) pageOfAll(ctx context.Context, query url.Values, waits bool) (p
 		return nil
 	}
 	err = c.do(ctx, rq)
-	return page, err
+	return page, explainOlder(err)
 }
 
 // recordsOfAll takes records out of a whole answer. Their data is part of it.

@@ -131,6 +131,9 @@ func (r *Reader) ask() error {
 	if r.bucket {
 		query.Set("in_bucket", "true")
 	}
+	if r.types != nil {
+		query["type"] = r.types
+	}
 	rq := &request{
 		stream: r.st.name, cursor: r.at, method: http.MethodGet, url: with(r.st.records, query), accept: wire.TypeItems,
 		prompt: true, patient: r.patient, trouble: r.trouble, bucket: r.bucket,
@@ -146,7 +149,7 @@ func (r *Reader) ask() error {
 		return nil
 	}
 	if err := r.st.c.run(r.ctx, rq); err != nil {
-		return err
+		return explainOlder(err)
 	}
 	r.trouble.Store(nil)
 	r.cut = false

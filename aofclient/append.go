@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/aof2/aof"
@@ -55,7 +56,25 @@ func (st *Stream) AppendBatch(ctx context.Context, b *aof.Batch) (aof.Seq, error
 	for i := range b.Records {
 		l.body = wire.AppendItemEntry(l.body, &b.Records[i])
 	}
-	return st.append(ctx, l)
+	first, err := st.append(ctx, l)
+	if err != nil {
+		err = explainOlder(err)
+	}
+	return first, err
+}
+
+// explainOlder adds the reason to the refusal of a server that knows neither types nor headers.
+func explainOlder(err error) error {
+	var answer *AnswerError
+	if !errors.As(err, &answer) || answer.Kind != "invalid" {
+		return err
+	}
+	for _, words := range []string{"there is an item 'y'", "there is an item 'h'", `there is no parameter "type"`} {
+		if strings.HasPrefix(answer.Detail, words) {
+			return fmt.Errorf("the server is of an older version, which knows neither types nor headers: %w", err)
+		}
+	}
+	return err
 }
 
 func (st *Stream) append(ctx context.Context, l *load) (aof.Seq, error) {

@@ -49,7 +49,8 @@ type Reader struct {
 	cancel  context.CancelCauseFunc
 	begin   url.Values // how to begin, as long as at is not known
 	patient bool
-	bucket  bool // InBucket
+	bucket  bool     // InBucket
+	types   []string // nil is all
 
 	at      aof.Cursor // behind the record that was returned last
 	begun   bool       // at is known
@@ -73,7 +74,10 @@ type Reader struct {
 // refused, because the server knows neither.
 func (st *Stream) Reader(ctx context.Context, o aof.ReaderOptions) (*Reader, error) {
 	r := &Reader{st: st, to: o.To, ends: o.To != 0 || o.ToNewest, newest: o.ToNewest, scans: o.ToNewest, begin: url.Values{}}
-	r.bucket = o.InBucket
+	r.bucket, r.types = o.InBucket, o.Types.List()
+	if err := o.Types.Check(); err != nil {
+		return nil, err
+	}
 	var begins []string
 	set := func(is bool, name, param, value string) {
 		if is {
@@ -130,7 +134,7 @@ func (r *Reader) Seek(ctx context.Context, seq aof.Seq) error {
 	}
 	r.leave() // first, because the server may have no other place for a reader
 	there := &Reader{st: r.st, to: r.to, ends: r.ends, scans: r.scans, begin: url.Values{"from": {strconv.FormatUint(uint64(seq), 10)}}}
-	there.bucket = r.bucket
+	there.bucket, there.types = r.bucket, r.types
 	if err := there.open(ctx); err != nil {
 		r.ctx, r.cancel = r.st.c.within(context.WithoutCancel(ctx))
 		return err
@@ -161,6 +165,8 @@ func (r *Reader) Close() error {
 }
 
 // Cursor returns the place right after the last record returned, or where the reader begins if it has returned none.
+// With ReaderOptions.Types, a call that returns no record moves it over the records that the server has passed. The
+// server tells of these when it has read all that there is, and every five seconds.
 func (r *Reader) Cursor() aof.Cursor { return r.at }
 
 // Buffered reports whether the next record has arrived, so that Next returns it at once. If not, Next may wait: before that is the time to flush or
@@ -260,6 +266,12 @@ func (r *Reader) take(rec *aof.Record) error {
 		switch kind {
 		case wire.ItemRecord:
 			return r.record(rec, content)
+		case wire.ItemPassed:
+			at, err := aof.ParseCursor(string(content))
+			if err != nil || r.types == nil || at.Stream != r.at.Stream || at.Seq < r.at.Seq {
+				return r.broken(fmt.Errorf("%.100q is no cursor behind record %d", content, r.at.Seq))
+			}
+			r.at, r.pause = at, pause{}
 		case wire.ItemTail:
 			r.tail = true
 		case wire.ItemEnd:
@@ -285,13 +297,13 @@ func (r *Reader) isBehind() bool {
 	return r.done || r.ends && !r.newest && r.at.Seq >= r.to
 }
 
-// record takes a record, which has to be the next one.
+// record takes a record, which has to be the next one unless only some types are read.
 func (r *Reader) record(rec *aof.Record, content []byte) error {
 	at := r.at
 	if err := wire.ParseItemRecord(content, rec, &at); err != nil {
 		return r.broken(err)
 	}
-	if at.Seq != r.at.Seq+1 {
+	if at.Seq <= r.at.Seq || at.Seq != r.at.Seq+1 && r.types == nil {
 		*rec = aof.Record{}
 		return r.broken(fmt.Errorf("record %d stands behind record %d", at.Seq, r.at.Seq))
 	}

@@ -30,13 +30,13 @@ func (ap *appender) take(ctx context.Context, cutter records.Cutter) error {
 		if own := cutter.Labels(); own.Type != "" || own.Headers != nil {
 			entry.Type, entry.Headers = own.Type, own.Headers
 		}
-		size := entry.Size()
+		size := entry.Size() + len(entry.Headers)*gatheredHeader
 		if !ap.oneBatch && (len(ap.records) == maxBatchRecords || ap.bytes+size > maxBatchBytes) {
 			if err := ap.flush(ctx); err != nil {
 				return err
 			}
 		}
-		if ap.oneBatch && len(ap.records) == follow.BatchLines { // no follower sends more
+		if ap.oneBatch && (len(ap.records) == follow.BatchLines || size > len(record)) { // no follower sends more
 			return errOverBatch
 		}
 		if len(ap.records) == cap(ap.records) { // short records take many times their bytes

@@ -57,8 +57,12 @@ func (a *app) carried(ctx context.Context, ap *appender, ins inputs, format reco
 	})
 }
 
-// entryBytes is what a gathered record takes beside its data.
-const entryBytes = 96
+// entryBytes is what a gathered record takes beside its data, and gatheredHeader what a header takes beside its
+// texts.
+const (
+	entryBytes     = 96
+	gatheredHeader = 32
+)
 
 // holds counts what was read and is not appended, if that is much: a command that waits for input holds nothing. more
 // is about to be taken.

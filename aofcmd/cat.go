@@ -67,6 +67,11 @@ With --event-time, both go by the time that whoever appended a record gave it, a
 the store if there is none. These come in any order, so cat reads up to the newest record. It
 finds records whose own time is at most a day later than their acceptance.
 
+With --type, only records of that type are printed, and --type '' means those without one.
+Types are exact, in letter case too. --limit counts the records that are printed. --last
+counts all: --last 100 --type paid prints those among the last 100 that are paid. The cursor
+is behind the records that were passed.
+
 --cursor prints, on stderr at the end, the cursor after the last record printed. --after
 CURSOR continues there, even years later from another process. If the stream is a
 different one by then, or has lost the record at the cursor, --after fails with exit code
@@ -91,6 +96,7 @@ deleted and made again has another number.
 const catExample = `  aof cat orders
   aof cat orders --from 100 --to 200
   aof cat orders --last 10 -f
+  aof cat orders --type order.paid --format json
   aof cat orders --bucket s3://logs/shop
   aof cat orders --since yesterday --until 10:00
   aof cat 'web*' db1 --since 14:00 --until 15:00
@@ -108,6 +114,7 @@ type catOptions struct {
 	since, until    moment
 	before          moment // until, less the smallest time there is
 	eventTime       bool
+	types           []string
 	after           cursorFlag
 	cursor          bool
 	follow          bool
@@ -170,6 +177,7 @@ func (a *app) catCommand() *cobra.Command {
 	f.Var(&o.until, "until", "only records accepted at this time or before")
 	f.Var(&o.before, "before", "only records accepted before this time")
 	f.BoolVar(&o.eventTime, "event-time", false, "--since, --until and --before go by the records' own times")
+	f.StringArrayVar(&o.types, "type", nil, "only records of this `TYPE`; may be repeated")
 	f.Var(&o.limit, "limit", "end after this many records")
 	f.BoolVarP(&o.follow, "follow", "f", false, "wait for more records at the end")
 	f.BoolVar(&o.cursor, "cursor", false, "print a cursor at the end, for --after")
@@ -200,6 +208,9 @@ func (o *catOptions) ends() error {
 // check refuses what cannot be meant.
 func (o *catOptions) check() error {
 	begins := given([]string{"--from", "--last", "--since", "--after"}, o.from.set, o.last.set, o.since.set, o.after.set)
+	if err := aof.Types(o.types...).Check(); err != nil {
+		return usagef("give a type as `aof cat --format json` prints it", "%s", strings.TrimPrefix(plain(err), "invalid: "))
+	}
 	switch {
 	case len(begins) > 1:
 		return usagef("give one of them", "%s exclude each other", strings.Join(begins, " and "))
@@ -366,6 +377,7 @@ func catEnded(note noter, s source, o *catOptions, p *printer, err error) error 
 	if lost := o.after.lost(s.name, s.bounds, err); lost != nil && p.records == 0 {
 		return lost
 	}
+	p.types.noteNone(note, p.records, err)
 	if o.cursor && p.at != (aof.Cursor{}) && !errors.Is(err, aof.ErrDiverged) { // no later record follows that cursor
 		note("go on with --after %s", p.at)
 	}

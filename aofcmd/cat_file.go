@@ -60,6 +60,7 @@ func (a *app) catFile(ctx context.Context, o catOptions) error {
 		printer: printer{w: bufio.NewWriterSize(a.out, 64<<10), json: o.format.value == "json", prefixed: o.prefixed},
 		o:       o, from: map[uint32]aof.Seq{}, begun: map[uint32]bool{}, ended: map[uint32]bool{},
 	}
+	p.types = typeChoice{set: aof.Types(o.types...), list: o.types}
 	ids, err := p.choose(v.Runs())
 	if err != nil {
 		return errors.Join(err, v.Close())
@@ -72,6 +73,7 @@ func (a *app) catFile(ctx context.Context, o catOptions) error {
 	if err = errors.Join(leaveOut(err, errEnough), v.Close()); err != nil {
 		return p.explain(err)
 	}
+	p.types.noteNone(a.note, p.records, nil)
 	return fileVerdict(a.note, &p.printer, o.file, p.asked(damage))
 }
 
@@ -178,7 +180,9 @@ func (p *filePrinter) record(id uint32, r aof.Record) error {
 	case p.o.limit.set && p.records == p.o.limit.value:
 		return errEnough
 	}
-	p.begun[id], p.stream = true, id
+	if p.begun[id], p.stream = true, id; !p.types.selects(r.Type) {
+		return nil
+	}
 	if err := p.print(r); err != nil {
 		return outputError(err)
 	}

@@ -213,6 +213,7 @@ func (c *manyCat) ended(err error) error {
 			do: "check the results from records up to there, which this store may not have, then start again without --after",
 		}
 	}
+	p.types.noteNone(c.note, p.records, err)
 	if o.cursor && p.position != (aof.Position{}) && !errors.Is(err, aof.ErrDiverged) { // no later record follows that cursor
 		c.note("go on with --after %s", p.position)
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/records"
@@ -19,6 +20,7 @@ type printer struct {
 	prefixed bool
 	limit    uint64 // of the records; 0 is none
 	window   window
+	types    typeChoice
 	cursors  bool   // each JSON line has one
 	stream   uint32 // of the record, where that is in no store; else 0
 	named    bool   // each record follows the name of its stream
@@ -28,6 +30,7 @@ type printer struct {
 	line    []byte // of JSON
 	ended   bool   // a record behind the window was met
 	records uint64
+	passed  uint64 // records that were read and not printed
 	last    aof.Seq
 	at      aof.Cursor // behind the last record that was printed, or is too old
 
@@ -38,7 +41,7 @@ func (a *app) printer(o *catOptions) *printer {
 	return &printer{
 		w: bufio.NewWriterSize(a.out, 64<<10), json: o.format.value == "json", prefixed: o.prefixed,
 		limit: o.limit.value, window: window{since: o.since.at, until: o.until, own: o.eventTime}, cursors: o.cursor,
-		gaps: gaps{passed: o.keepGoing, note: a.note},
+		gaps: gaps{passed: o.keepGoing, note: a.note}, types: typeChoice{set: aof.Types(o.types...), list: o.types},
 	}
 }
 
@@ -67,6 +70,9 @@ func (p *printer) all(ctx context.Context, r recordReader) error {
 			continue
 		}
 		if err != nil {
+			if p.types.list != nil && (errors.Is(err, io.EOF) || errors.Is(err, context.Canceled)) {
+				p.mark(r) // a server may have passed records
+			}
 			return err
 		}
 		printed, ends := p.window.judge(p.window.timeOf(&record))
@@ -74,7 +80,10 @@ func (p *printer) all(ctx context.Context, r recordReader) error {
 			return nil
 		}
 		p.mark(r)
-		if !printed {
+		if !printed || !p.types.selects(record.Type) {
+			if p.passed++; p.passed%1024 == 0 && ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
 			continue
 		}
 		if err := p.print(record); err != nil {

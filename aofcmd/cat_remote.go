@@ -42,6 +42,7 @@ func (s *remote) cat(ctx context.Context, name string, o catOptions) error {
 		if !o.follow && r.To < max(r.From, r.FromCursor.Seq+1) { // no record is asked for, and a reader without an end would follow
 			r.To, r.ToNewest = 0, true
 		}
+		r.Types = o.typesAway()
 		return s.reader(ctx, name, r)
 	}}, o)
 }
@@ -55,7 +56,7 @@ func (c *manyCat) lookAway(ctx context.Context, s *remote) error {
 	if alone && !c.options.after.set {
 		return s.cat(ctx, c.names[0], c.options)
 	}
-	chosen := aof.StoreReaderOptions{Names: c.names}
+	chosen := aof.StoreReaderOptions{Names: c.names, Types: c.options.typesAway()}
 	if c.printer.named = !alone; alone {
 		chosen.Only = func(name string) bool { return name == c.names[0] }
 	}
@@ -122,8 +123,9 @@ type farStreams struct {
 	from    *remote
 	records chan farRecord
 	end     context.CancelFunc
+	typed   bool // the server leaves out some types
 	at      aof.Position
-	empty   aof.Position // at, if there is no record; set before records is closed
+	empty   aof.Position // up to where all records have been looked at; set before records is closed
 }
 
 type farRecord struct {
@@ -137,16 +139,19 @@ const farAhead = 1000
 func (s *remote) readAll(ctx context.Context, o aof.StoreReaderOptions) *farStreams {
 	ctx, end := context.WithCancel(ctx)
 	r := &farStreams{from: s, records: make(chan farRecord, farAhead), end: end, at: o.After}
+	r.typed = o.Types != aof.TypeSet{}
 	go func() {
 		defer close(r.records)
-		var end aof.Position // where the reader stands if it finds no record
-		if o.ToNewest && !o.InBucket && o.After == (aof.Position{}) {
+		var end aof.Position // where the reader stands if it finds no record, or none of its types up to there
+		if o.ToNewest && !o.InBucket && (o.After == aof.Position{} || o.Types != aof.TypeSet{}) {
 			end, _ = s.client.End(ctx) // the reading meets the same error
 		}
-		defer func() { r.empty = end }()
 		for record, err := range s.client.Read(ctx, o) {
 			if ctx.Err() != nil {
 				return
+			}
+			if err != nil {
+				end = aof.Position{}
 			}
 			select {
 			case r.records <- farRecord{record, err}:
@@ -154,6 +159,7 @@ func (s *remote) readAll(ctx context.Context, o aof.StoreReaderOptions) *farStre
 				return
 			}
 		}
+		r.empty = end
 	}()
 	return r
 }
@@ -177,7 +183,9 @@ func (r *farStreams) Next(ctx context.Context) (aof.StreamRecord, error) {
 		if more {
 			return r.met(record)
 		}
-		r.at = cmp.Or(r.at, r.empty)
+		if r.at = cmp.Or(r.at, r.empty); r.typed && r.empty.Place > r.at.Place {
+			r.at = r.empty
+		}
 	case <-ctx.Done():
 	}
 	return aof.StreamRecord{}, cmp.Or(context.Cause(ctx), io.EOF)

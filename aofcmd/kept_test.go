@@ -31,6 +31,9 @@ func (c *cli) keep(records ...string) string {
 		var commit aof.Commit
 		for text := range strings.SplitSeq(r, "+") {
 			entry := aof.Entry{Data: []byte(text), EventTime: time.Unix(7, 7)}
+			if text == "b1" {
+				entry.Type, entry.Headers = "paid", []aof.Header{{Name: "by", Value: "Ada"}}
+			}
 			commit.Append = append(commit.Append, aof.Part{Stream: text[:1], Records: []aof.Entry{entry}})
 		}
 		_, err = s.Commit(ctx, &commit)
@@ -64,6 +67,7 @@ func TestKeptListsPrintsAndAppendsAgain(t *testing.T) {
 	if got := c.ok("cat", "a") + c.ok("cat", "b"); got != "first\na8\na9\nb1\n" {
 		t.Errorf("the store has %q", got)
 	}
+	c.wantText(c.ok("cat", "b", "--format", "json"), `"type":"paid","headers":{"by":"Ada"}`)
 	if list := decode[keptList](t, c.ok("kept", "--json")).Kept; len(list) != 1 || list[0].Appended.IsZero() {
 		t.Errorf("got %+v", list)
 	}

@@ -33,9 +33,10 @@ type awayRule struct {
 // awayRules has every verb that runs on a store which somebody else has open. A verb that is not here is refused, and so is a flag that could
 // name a file: nothing that is typed on another machine reads or writes files of this one, but for what the store does by itself.
 var awayRules = map[string]awayRule{
-	"append":    {needs: ofStream(aofhttp.Append), texts: []string{"delimiter"}}, // and aofhttp.Create where it makes the stream
-	"commit":    {needs: ofStore(0)},                                             // POST /v1/commits checks the rights
-	"cat":       {needs: ofStreams},
+	// append also needs aofhttp.Create where it makes the stream.
+	"append":    {needs: ofStream(aofhttp.Append), texts: []string{"delimiter", "type", "header"}},
+	"commit":    {needs: ofStore(0)}, // POST /v1/commits checks the rights
+	"cat":       {needs: ofStreams, texts: []string{"type"}},
 	"ls":        {needs: ofStore(0)}, // it shows those streams that there is a right for
 	"info":      {needs: ofStreamOrStore(aofhttp.Read)},
 	"trim":      {needs: ofStream(aofhttp.Trim)},

@@ -65,6 +65,10 @@ type flow struct {
 	ticks int             // while it waited
 	stop  <-chan struct{} // closed when it has to end; nil lets it come to its own end
 	seat  *seat           // that it has; nil if it waits for no record to come
+
+	typed  bool  // only some types are sent
+	passed *spot // behind records of other types, if the client has not been told of it
+	idle   bool  // the client knows that there is no further record
 }
 
 // begin sends the header.
@@ -77,7 +81,8 @@ func (c *call) begin(ask *readAsk, first spot) *flow {
 		h.Set("Aof-Cursor", first.String())
 	}
 	c.head(http.StatusOK, ask.form.contentType())
-	return &flow{printer: &printer{form: ask.form, until: ask.until, limit: ask.limit}, c: c, at: first}
+	p := &printer{form: ask.form, until: ask.until, limit: ask.limit}
+	return &flow{printer: p, c: c, at: first, typed: ask.typed()}
 }
 
 // write sends what has gathered. A client that takes nothing for too long is given up: its cursor stays good.
@@ -152,7 +157,7 @@ func (f *flow) add(rec *aof.Record, behind spot) (more bool, err error) {
 			return false, err
 		}
 	}
-	f.at = behind
+	f.at, f.passed, f.idle = behind, nil, false
 	if len(f.data) == 0 {
 		f.data = slices.Grow(f.data, f.gathers())
 	}
@@ -180,6 +185,7 @@ func (f *flow) end(err error) error {
 		return nil
 	}
 	f.ended = true
+	f.tellPassed()
 	if err == nil || errors.Is(err, io.EOF) {
 		if f.form == formItems {
 			f.data = wire.AppendItem(f.data, wire.ItemEnd, nil)
@@ -233,6 +239,13 @@ func (c *call) scan(from shelf, ask *readAsk) error {
 	if ask.form == formItems {
 		f := c.begin(ask, r.spot())
 		_ = f.end(f.follow(c.ctx(), r))
+		return nil
+	}
+	if ask.typed() { // the first record may be far away, and a silent connection is given up
+		c.w.Header().Set("Trailer", "Aof-Cursor")
+		f := c.begin(ask, r.spot())
+		_ = f.end(f.follow(c.ctx(), r))
+		c.w.Header().Set("Aof-Cursor", f.at.String())
 		return nil
 	}
 	rec, err := r.Next(c.ctx())
@@ -319,7 +332,11 @@ func (f *flow) follow(ctx context.Context, r source) error {
 	for {
 		rec, err := r.TryNext()
 		var block *aof.WouldBlockError
-		if errors.As(err, &block) {
+		waits := errors.As(err, &block)
+		if f.typed && (waits || errors.Is(err, io.EOF)) { // after another error, the reader is behind the damage
+			f.passed = new(r.spot())
+		}
+		if waits {
 			if err := f.wait(ctx, block, tick); err != nil {
 				return err
 			}
@@ -337,7 +354,9 @@ func (f *flow) follow(ctx context.Context, r source) error {
 // wait sends what there is and waits for more.
 func (f *flow) wait(ctx context.Context, block *aof.WouldBlockError, tick *time.Ticker) error {
 	ready := block.Ready()
-	if block.Kind == aof.BlockTail {
+	if block.Kind == aof.BlockTail && !f.idle {
+		f.idle = f.typed // so that a record of another type costs the client no byte
+		f.tellPassed()
 		if f.form == formItems {
 			f.data = wire.AppendItem(f.data, wire.ItemTail, nil)
 		}
@@ -364,6 +383,11 @@ func (f *flow) wait(ctx context.Context, block *aof.WouldBlockError, tick *time.
 		case <-tick.C:
 			if err := f.c.still(); err != nil {
 				return err
+			}
+			if f.tellPassed(); f.typed && len(f.data) > 0 {
+				if err := f.flush(); err != nil {
+					return err
+				}
 			}
 			if f.ticks++; f.ticks%int(heartbeat/askAgain) != 0 {
 				continue

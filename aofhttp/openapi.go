@@ -154,6 +154,7 @@ var params = map[string][2]string{
 	"GET /v1/streams/{stream}/records limit": {"string", "how many at most, or all"},
 
 	"POST /v1/streams/{stream}/records type": {"string", "the type of each record"},
+	"type":                                   {"array", "only records of these types"},
 	"header":                                 {"array", "a header of each record, as NAME=VALUE"},
 }
 

@@ -41,6 +41,7 @@ type printer struct {
 	limit   uint64 // 0 is none
 	records uint64
 	first   aof.Seq
+	tired   bool   // a page has looked for its types as long as it may
 	from    source // of a page, nil once that is left
 }
 

@@ -27,11 +27,11 @@ const longestWait = 50 * time.Second
 var (
 	readParams = []string{
 		"from", "keep_going", "last", "since", "after", "to", "until", "limit", "wait", "follow", "contains",
-		"event_time", "cut", "in_bucket",
+		"event_time", "cut", "in_bucket", "type",
 	}
 	readAllParams = []string{
 		"prefix", "names", "keep_going", "last", "since", "after", "until", "limit", "wait", "follow", "contains",
-		"event_time", "cut", "in_bucket",
+		"event_time", "cut", "in_bucket", "type",
 	}
 )
 
@@ -46,6 +46,7 @@ type readAsk struct {
 	wait   time.Duration // for the first record
 	follow bool
 	form   form
+	types  aof.TypeSet
 	search search // which records of a page
 	cut    int    // 0 sends whole records
 
@@ -67,7 +68,7 @@ func (c *call) read() error {
 			return err
 		}
 	}
-	return c.readFrom(oneStream{st, ask.keepGoing, ask.InBucket}, &ask)
+	return c.readFrom(oneStream{st, ask.keepGoing, ask.InBucket, ask.sieve()}, &ask)
 }
 
 func (c *call) readFrom(from shelf, ask *readAsk) error {
@@ -93,9 +94,12 @@ func (c *call) page(from shelf, ask *readAsk) error {
 	defer p.keep()
 	defer p.leave()
 	cursor, err := c.fillPage(from, ask, p)
-	if err == nil && p.records == 0 && ask.wait > 0 {
+	if err == nil && p.records == 0 && ask.wait > 0 && !p.tired {
 		p.leave()
-		if err = c.await(from, ask, cursor); err == nil {
+		if err = c.await(from, ask, &cursor); err == nil {
+			if ask.typed() {
+				ask.goOnAt(cursor)
+			}
 			cursor, err = c.fillPage(from, ask, p)
 		}
 	}
@@ -111,7 +115,7 @@ func (c *call) page(from shelf, ask *readAsk) error {
 		c.head(http.StatusNoContent, "")
 		return nil
 	}
-	if ask.search.on {
+	if ask.search.on || ask.typed() {
 		h.Set("Aof-Searched", cursor.searched())
 	}
 	if ask.form == formRecords && p.records > 0 {
@@ -132,9 +136,14 @@ func (c *call) fillPage(from shelf, ask *readAsk, p *printer) (spot, error) {
 	}
 	p.from = r
 	behind := r.spot() // the last record that was looked at
+	if ask.typed() {
+		within := &timedSource{source: r, began: behind}
+		defer within.stop()
+		r = within
+	}
 	for seen := 0; p.records < p.limit; {
 		rec, err := r.Next(c.ctx())
-		if errors.Is(err, io.EOF) {
+		if p.tired = err == errTired; p.tired || errors.Is(err, io.EOF) {
 			break
 		}
 		if err != nil && p.records == 0 {
@@ -177,14 +186,14 @@ func (c *call) fillPage(from shelf, ask *readAsk, p *printer) (spot, error) {
 // isLater reports whether a record is behind the time that was asked for.
 func (p *printer) isLater(r *aof.Record) bool { return !p.until.IsZero() && r.Time.After(p.until) }
 
-// await waits for the record behind the cursor.
-func (c *call) await(from shelf, ask *readAsk, at spot) error {
+// await waits for the record behind the cursor. It moves the cursor over records of other types.
+func (c *call) await(from shelf, ask *readAsk, at *spot) error {
 	leave, err := c.live()
 	if err != nil {
 		return err
 	}
 	defer leave()
-	r, err := from.after(c.ctx(), at, false)
+	r, err := from.after(c.ctx(), *at, false)
 	if err != nil {
 		return err
 	}
@@ -202,6 +211,7 @@ func (c *call) await(from shelf, ask *readAsk, at spot) error {
 		if !errors.As(err, &block) {
 			return err
 		}
+		*at = r.spot()
 		if came, err := c.awaits(block.Ready(), patience.C, tick); !came {
 			return err
 		}
@@ -324,6 +334,10 @@ func (c *call) askRead() (ask readAsk, err error) {
 		ask.form = formItems
 	}
 	if err := c.askBegin(&ask); err != nil {
+		return ask, err
+	}
+	ask.types = aof.Types(c.query["type"]...)
+	if err := ask.types.Check(); err != nil {
 		return ask, err
 	}
 	if ask.keepGoing, err = c.flag("keep_going"); err != nil {

@@ -67,6 +67,7 @@ type oneStream struct {
 	*aof.Stream
 	keepGoing bool // behind damage
 	inBucket  bool
+	sieve     sieve
 }
 
 // newest is the last record that can be read now.
@@ -138,12 +139,12 @@ func (s oneStream) after(_ context.Context, at spot, toNewest bool) (source, err
 }
 
 func (s oneStream) reader(o aof.ReaderOptions) (source, error) {
-	o.InBucket = s.inBucket
+	o.InBucket, o.Types = s.inBucket, s.sieve.ofReader()
 	r, err := s.Reader(o)
 	if err != nil {
 		return nil, err
 	}
-	return oneSource{r, s.keepGoing}, nil
+	return s.sieve.around(oneSource{r, s.keepGoing}), nil
 }
 
 func (s oneStream) isAtEnd(ask *readAsk) bool {
@@ -167,6 +168,7 @@ type allStreams struct {
 	names     []string // nil means any name
 	keepGoing bool     // behind damage
 	inBucket  bool
+	sieve     sieve
 }
 
 type allSource struct {
@@ -191,12 +193,13 @@ func (s allStreams) after(ctx context.Context, at spot, toNewest bool) (source, 
 
 func (s allStreams) reader(ctx context.Context, o aof.StoreReaderOptions) (source, error) {
 	o.Prefix, o.Names, o.KeepGoing, o.InBucket = s.prefix, s.names, s.keepGoing, s.inBucket
+	o.Types = s.sieve.ofReader()
 	o.Only = func(name string) bool { return s.c.may(Read, name) == nil }
 	r, err := s.c.h.store.Reader(memory.WithAccount(ctx, &s.c.answers), o)
 	if err != nil {
 		return nil, err
 	}
-	return &allSource{StoreReader: r, c: s.c}, nil
+	return s.sieve.around(&allSource{StoreReader: r, c: s.c}), nil
 }
 
 func (s allStreams) isAtEnd(ask *readAsk) bool { return ask.among.Place == s.c.h.store.End().Place }
@@ -244,7 +247,7 @@ func (c *call) readAll() error {
 	if c.query.Has("names") && json.Unmarshal([]byte(c.query.Get("names")), &names) != nil {
 		return problem("invalid", `names is a JSON array of names such as ["orders","web*"], not %.100q`, c.query.Get("names"))
 	}
-	return c.readFrom(allStreams{c, c.query.Get("prefix"), names, ask.keepGoing, ask.InBucket}, &ask)
+	return c.readFrom(allStreams{c, c.query.Get("prefix"), names, ask.keepGoing, ask.InBucket, ask.sieve()}, &ask)
 }
 
 // askAfter reads where to go on.

@@ -23,6 +23,7 @@ const (
 	ItemData    = 'd' // a record to append
 	ItemRecord  = 'r' // a record of an answer: RecordHead, then its data
 	ItemStream  = 's' // the stream of the record that follows, in an answer with several: its place, the stream in its cursor, its id, 8 bytes each; then the name
+	ItemPassed  = 'k' // in an answer with some types only, the cursor behind records of other types, as text
 	ItemTail    = 'n' // there is no further record yet
 	ItemBeat    = 'b' // nothing, so that a connection is not silent for long
 	ItemProblem = 'p' // why the answer cannot go on, as JSON

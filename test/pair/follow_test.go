@@ -191,6 +191,7 @@ func TestReadersThatRestDuringATakeoverGoOn(t *testing.T) {
 		middle, seeks := kit.Reader(t, st, aof.ReaderOptions{From: 3, To: 11}), kit.Reader(t, st, aof.ReaderOptions{})
 		times := kit.Reader(t, st, aof.ReaderOptions{})
 		newest := kit.Reader(t, st, aof.ReaderOptions{Last: 2, ToNewest: true})
+		typed := kit.Reader(t, st, aof.ReaderOptions{To: 12, Types: aof.Types("rare")})
 		_, err := middle.Next(kit.Ctx)
 		kit.Expect(w, "next", err, nil)
 		readers := map[string]*aof.StoreReader{}
@@ -210,6 +211,9 @@ func TestReadersThatRestDuringATakeoverGoOn(t *testing.T) {
 		b.fill(2)
 		kit.ExpectSeqs(w, kit.Drain(w, middle), 4, 11)
 		kit.ExpectSeqs(w, kit.Drain(w, newest), 9, 10)
+		if got := kit.Drain(w, typed); len(got) > 0 || typed.Cursor().Seq != 12 {
+			w.Errorf("the reader of a type that no record has got %v, up to %v", got, typed.Cursor())
+		}
 		kit.Expect(w, "seek", errors.Join(seeks.Seek(12), times.SeekTime(later)), nil)
 		if seeks.Cursor().Seq != 11 || times.Cursor().Seq != 10 {
 			w.Errorf("the readers stand behind %d and %d", seeks.Cursor().Seq, times.Cursor().Seq)

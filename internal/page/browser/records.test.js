@@ -178,3 +178,24 @@ test('keys lead through the lists', async () => {
   assert.match(await address(page), /#\/stream\//);
   await close(page);
 });
+
+test('a type and headers are shown as text, and many of them on request', async () => {
+  const many = Object.fromEntries(Array.from({length: 200}, (_, i) => [`n${i}`, 'v'.repeat(100)]));
+  const records = [
+    {type: '<b>paid</b>', headers: {by: '<img src=x>\nAda\u202e', cause: 'order 7'}, data: 'one'},
+    {data: 'two'},
+    {type: 'sent', headers: many, data: 'three'},
+  ];
+  const headers = {'Content-Type': 'application/vnd.aof.records+json'};
+  await server.ask('v1/streams/typed/records?create=true', {method: 'POST', body: JSON.stringify({records}), headers});
+  const page = await open(server, 'records/typed');
+  const [one, two, three] = await page.locator('.records > li').all();
+  assert.deepEqual(await one.locator('.labels > *').allTextContents(), ['<b>paid</b>', 'by: <img src=x>\u240aAda‹U+202E›', 'cause: order 7']);
+  assert.equal(await page.locator('.records b, .records img').count() + await two.locator('.labels').count(), 0);
+  assert.equal(await three.locator('summary').textContent(), 'sent, 200 headers');
+  assert.equal(await three.locator('.labels').isVisible(), false);
+  if (process.env.SHOT) await page.screenshot({path: process.env.SHOT});
+  await three.locator('summary').click();
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), 'nothing is wider than the window');
+  await close(page);
+});

@@ -181,7 +181,7 @@ export class Records {
     const rest = r.bytes ? el('p.small', null, `The first ${size(bytesOf(r).length)} of ${size(length)}. `,
       el('button.link', {type: 'button', onclick: () => this.app.act(() => this.open(r, content, rest))}, 'Show more'), ' · ', this.saver(r)) : null;
     const time = [moment(r.time, true), r.event_time ? `event ${moment(r.event_time, true)}` : null].filter(Boolean).join(' · ');
-    return el('li', {tabindex: -1}, el('div.head', null, el('a', {href: `#/records/${encodeURIComponent(this.name)}?from=${r.seq}`}, count(r.seq)), el('time', {datetime: r.time}, time)), el('div', null, content, rest), el('span.small', null, size(length)));
+    return el('li', {tabindex: -1}, el('div.head', null, el('a', {href: `#/records/${encodeURIComponent(this.name)}?from=${r.seq}`}, count(r.seq)), el('time', {datetime: r.time}, time)), el('div', null, labels(r), content, rest), el('span.small', null, size(length)));
   }
 
   saver(r) {
@@ -218,6 +218,18 @@ export class Records {
     const url = new URL(streamPath(this.name, '/records', r ?? {last: 10, follow: 'true'}), document.baseURI);
     return `curl ${r ? '' : '-N '}-H "Authorization: Bearer $AOF_TOKEN" ${quoted(url.href.replace(/#.*/, ''))}`;
   }
+}
+
+// The type and the headers of a record, or null if it has neither.
+function labels(r) {
+  const headers = Object.entries(r.headers ?? {});
+  if (!r.type && !headers.length) return null;
+  const oneLine = (text) => given(text.replaceAll('\n', '\u240a'));
+  const header = ([name, value]) => el('span', null, given(name), ': ', oneLine(value));
+  const all = el('p.small.labels', null, r.type ? el('strong', null, given(r.type)) : null, headers.map(header));
+  const long = headers.length > 8 || headers.flat().join('').length > 400;
+  if (!long) return all;
+  return el('details', null, el('summary.small', null, r.type ? [given(r.type), ', '] : null, many(headers.length, 'header')), all);
 }
 
 function bytesOf(r) {
