@@ -40,7 +40,7 @@ func takesSuccessor(t *testing.T, b []byte) bool {
 	if !took { // these two are only memory for checksums
 		short.scratch, short.seeds = long.scratch, long.seeds
 	}
-	if !reflect.DeepEqual(short, long) {
+	if !reflect.DeepEqual(short, long) { //nolint:govet // the errors in both are nil
 		t.Fatalf("the shortcut leaves\n%+v\nin place of\n%+v", short, long)
 	}
 	return took
