@@ -194,7 +194,6 @@ test('a type and headers are shown as text, and many of them on request', async 
   assert.equal(await page.locator('.records b, .records img').count() + await two.locator('.labels').count(), 0);
   assert.equal(await three.locator('summary').textContent(), 'sent, 200 headers');
   assert.equal(await three.locator('.labels').isVisible(), false);
-  if (process.env.SHOT) await page.screenshot({path: process.env.SHOT});
   await three.locator('summary').click();
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), 'nothing is wider than the window');
   await close(page);
