@@ -77,9 +77,12 @@ func TestACommitHasAThousandPartsButNotAnyNumber(t *testing.T) {
 	equal(t, []any{done.Parts[999].Stream, len(s.store.StreamNames(""))}, []any{"s999", 1000})
 }
 
-// Short records take many times their JSON. A caller that has another body under way cannot have that much.
+// Short records take many times their JSON. There is not that much while another caller sends a large body.
 func TestTheMemoryOfACommitCounts(t *testing.T) {
-	inBubble(t, aofhttp.Options{MaxMemory: 4 << 20}, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
+	byPath := func(r *http.Request) (aofhttp.Caller, error) {
+		return aofhttp.Caller{Name: r.URL.Path, May: func(aofhttp.Right, string) bool { return true }}, nil
+	}
+	inBubble(t, aofhttp.Options{MaxMemory: 4 << 20, Allow: byPath}, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
 		body := `{"append":[{"stream":"n","records":[` + strings.Repeat(`{"data":""},`, 20000) + `{"data":""}]}]}`
 		slow, other := dial(), dial()
 		defer other.Close()
@@ -87,6 +90,7 @@ func TestTheMemoryOfACommitCounts(t *testing.T) {
 		fmt.Fprintf(slow, "%x\r\n%s", 3<<20, strings.Repeat("x", 3<<20))
 		synctest.Wait()
 		equal(t, sendCommit(t, other, body, nil), 503)
+		equal(t, sendCommit(t, other, commitTo("", "n")+strings.Repeat(" ", len(body)), nil), 201)
 		slow.Close()
 		synctest.Wait()
 		equal(t, sendCommit(t, other, body, nil), 201)
