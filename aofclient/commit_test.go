@@ -52,8 +52,13 @@ func TestACommitHasTheResultsOfTheStore(t *testing.T) {
 	badType := commitTo(nil, "b")
 	badType.Append[0].Records[0].Type = "\xff"
 	for _, bad := range []*aof.Commit{
-		nil, {}, {Append: []aof.Part{{Stream: "b"}}}, commitTo(nil, "\xff"), badType,
-		commitTo([]aof.Condition{{Stream: "b"}}, "b"), commitTo([]aof.Condition{{Stream: "\xff", Absent: true}}, "b"),
+		nil,
+		{},
+		{Append: []aof.Part{{Stream: "b"}}},
+		commitTo(nil, "\xff"),
+		badType,
+		commitTo([]aof.Condition{{Stream: "b"}}, "b"),
+		commitTo([]aof.Condition{{Stream: "\xff", Absent: true}}, "b"),
 		commitTo([]aof.Condition{{Stream: "b", Next: 2}, {Stream: "b", Absent: true}}, "b"),
 	} {
 		_, err := c.Commit(ctx, bad)

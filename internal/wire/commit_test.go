@@ -18,7 +18,8 @@ func parsed(text string) (*aof.Commit, error) {
 func TestACommitArrivesAsItWasSent(t *testing.T) {
 	want := &aof.Commit{
 		If: []aof.Condition{
-			{Stream: "a", Next: 1 << 60}, {Stream: "<\n>", Absent: true},
+			{Stream: "a", Next: 1 << 60},
+			{Stream: "<\n>", Absent: true},
 			{Stream: "c", After: aof.Cursor{Stream: 1, Epoch: 2, Seq: 3, Digest: 4}},
 		},
 		Append: []aof.Part{
