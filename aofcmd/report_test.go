@@ -55,6 +55,7 @@ func TestAChangeIsNoFailureBecauseItsReportCannotBeWritten(t *testing.T) {
 		{"forget orders --before 3 --cold " + bucket, "orders"},
 		{"token create reader --allow read:orders", "aof_"},
 		{"token revoke reader", "revoked reader"},
+		{"commit " + c.file("c.json", `{"append":[{"stream":"c","records":[{"data":""}]}]}`), "c: 1 record appended"},
 		{"rm orders", "orders: deleted with 10 records"},
 		{"restore --dir " + t.TempDir() + " --from " + bucket, "restored into"},
 	} {

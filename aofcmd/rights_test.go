@@ -43,6 +43,9 @@ func TestTheTableOfRights(t *testing.T) {
 		"take": aofhttp.Admin,
 	}
 	for verb := range awayRules {
+		if verb == "commit" { // it never runs as a command, and has the rights of its route
+			continue
+		}
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(verbs)), func(line string) bool { return strings.Fields(line)[0] == verb }) {
 			t.Errorf("aof %s has no row", verb)
 		}
@@ -91,6 +94,7 @@ func (f *far) ask(grants string, route aofhttp.Route, stream, query string) (sta
 	path := strings.NewReplacer("{stream}", stream, "{seq}", "1").Replace(route.Path)
 	load := `{"streams":[{"name":"` + stream + `","lacks":1}]}`
 	body := strings.NewReader(map[string]string{ // these routes have the stream in the body
+		"/v1/commits":      `{"append":[{"stream":"` + stream + `","must_exist":true,"records":[{"data":""}]}]}`,
 		"/v1/sent/cursors": `{"await":{"name":"` + stream + `"}}`,
 		"/v1/sent/records": string([]byte{0, 0, 0, byte(len(load))}) + load,
 	}[route.Path])

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/aof2/aof"
@@ -51,6 +52,7 @@ func commitBody(c *call, ack aof.Ack) (aof.Receipt, wire.Committed, error) {
 	if err != nil {
 		return aof.Receipt{}, wire.Committed{}, err
 	}
+	parts := slices.Clone(commit.Append) // as they were asked for
 	missing, err := admitCommit(c, commit)
 	if err != nil {
 		return aof.Receipt{}, wire.Committed{}, err
@@ -67,7 +69,7 @@ func commitBody(c *call, ack aof.Ack) (aof.Receipt, wire.Committed, error) {
 		missing = missing[:min(len(missing), 1)] // a refusal has made no stream, and gets one line
 	}
 	if errors.Is(err, aof.ErrNotFound) && receipt.Parts == nil {
-		err = cmp.Or(lacksCreate(c, commit), err)
+		err = cmp.Or(lacksCreate(c, parts), err)
 	}
 	for _, name := range missing {
 		_ = c.h.audit(c.ctx(), whoAsks(c, name), false, func() (string, error) { return c.result(err), nil })
@@ -149,10 +151,10 @@ func isMissing(c *call, name string) bool {
 	return errors.Is(err, aof.ErrNotFound)
 }
 
-// lacksCreate names the first missing stream of a commit that the caller may not create.
-func lacksCreate(c *call, commit *aof.Commit) error {
-	for i := range commit.Append {
-		if name := commit.Append[i].Stream; c.may(Create, name) != nil && isMissing(c, name) {
+// lacksCreate names the first missing stream that a part would create, and the caller may not.
+func lacksCreate(c *call, parts []aof.Part) error {
+	for i := range parts {
+		if name := parts[i].Stream; !parts[i].MustExist && c.may(Create, name) != nil && isMissing(c, name) {
 			return need(c, Create, name)
 		}
 	}

@@ -82,7 +82,8 @@ func TestTheMemoryOfACommitCounts(t *testing.T) {
 	byPath := func(r *http.Request) (aofhttp.Caller, error) {
 		return aofhttp.Caller{Name: r.URL.Path, May: func(aofhttp.Right, string) bool { return true }}, nil
 	}
-	inBubble(t, aofhttp.Options{MaxMemory: 4 << 20, Allow: byPath}, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
+	o := aofhttp.Options{MaxMemory: 4 << 20, Allow: byPath}
+	inBubble(t, o, func(t *testing.T, _ *aofhttp.Handler, dial func() net.Conn) {
 		body := `{"append":[{"stream":"n","records":[` + strings.Repeat(`{"data":""},`, 20000) + `{"data":""}]}]}`
 		slow, other := dial(), dial()
 		defer other.Close()
