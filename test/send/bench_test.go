@@ -39,7 +39,8 @@ func BenchmarkSend(b *testing.B) {
 				res, err := http.Post(url+"/v1/streams/lines/records?create=true", "application/x-ndjson",
 					bytes.NewReader(batch))
 				check(b, err)
-				if _, _ = new(bytes.Buffer).ReadFrom(res.Body); res.Body.Close() != nil || res.StatusCode != 201 {
+				_, _ = new(bytes.Buffer).ReadFrom(res.Body)
+				if res.Body.Close() != nil || res.StatusCode != http.StatusCreated {
 					b.Fatal(res.Status)
 				}
 			}
