@@ -242,9 +242,10 @@ func (rt *route) parameters() (all []object) {
 			p = params[name]
 		}
 		schema := object{"type": p[0]}
-		if p[0] == "integer" {
+		switch p[0] {
+		case "integer":
 			schema = integer()
-		} else if p[0] == "array" { // the parameter is repeated
+		case "array": // the parameter is repeated
 			schema["items"] = object{"type": "string"}
 		}
 		all = append(all, object{"name": name, "in": "query", "description": p[1], "schema": schema})
