@@ -12,6 +12,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofclient"
+	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/wire"
 	"github.com/aof2/aof/object"
 )
@@ -76,7 +77,11 @@ func (s *sender) run(ctx context.Context, names []string) error {
 	defer func() { _ = s.client.Close() }() // which never fails
 	start := time.Now()
 	s.progress, s.report.Server, s.options.Progress = s.app.newProgress(), s.url, s.hear
-	err = withBucket(ctx, e.Given.Bucket, func(bucket object.Store) error { return s.repeat(ctx, bucket) })
+	if e.Given.Bucket == "" { // withBucket would take a server that is away for a bucket that is not named
+		err = s.repeat(ctx, nil)
+	} else {
+		err = withBucket(ctx, e.Given.Bucket, func(bucket object.Store) error { return s.repeat(ctx, bucket) })
+	}
 	s.progress.done()
 	s.report.Seconds = time.Since(start).Seconds()
 	all := "; it has everything"
@@ -214,6 +219,10 @@ func (s *sender) explain(err error) error {
 		what := fmt.Sprintf("%s not sent to the end, as the notes say", isAre(uint64(s.stopped), "stream"))
 		do := "give the token the right, or raise the limits of the server, or trim the record here"
 		return &failure{code: classify((&remote{app: s.far}).explain("", err)).code, what: what, do: do}
+	case errors.Is(err, cold.ErrUnavailable) && s.app.settings.Given.Bucket == "": // the bucket of this store
+		return withoutBucket(err)
+	case errors.Is(err, cold.ErrUnavailable):
+		return err
 	case isItself(err):
 		do := "name another server. If `aof info` still lists this one, run `aof send --stop " + s.url + "`"
 		return &failure{code: exitUsage, what: strings.TrimPrefix(plain(err), "invalid: "), do: do}

@@ -128,7 +128,7 @@ func TestRecordsAreKeptForAServerThatWasNeverReached(t *testing.T) {
 		}
 	}()
 	wrong := "http://" + dead.Addr().String()
-	s.fails(exitUnavailable, []string{wrong + " cannot be reached"}, "send", wrong, "--once")
+	s.fails(exitUnavailable, []string{wrong + " cannot be reached", "`aof serve` runs"}, "send", wrong, "--once")
 	s.wantText(s.ok("info"), "2 records are not sent yet; it has never answered", "failure")
 	s.ok("seal")
 	s.sell("sales", "c\n")
@@ -179,6 +179,18 @@ func TestAStreamWithoutARightIsNamedAndTheOthersAreSent(t *testing.T) {
 	s.sell("debug", "x\n")
 	s.sell("sales", "a\n")
 	s.fails(exitUnavailable, []string{"debug is not sent from seq 1 on", "sent 1 record"}, s.sending("--once")...)
+}
+
+func TestSendReadsRecordsThatAreOnlyInTheBucketOfTheSender(t *testing.T) {
+	s, bucket := newShop(t), fileURL(t.TempDir())
+	s.run("upload", "--cold", bucket)
+	s.cli = newCLI(t)
+	s.run("restore", "--from", bucket)
+	if err := os.Remove(filepath.Join(s.dir, "aof.toml")); err != nil { // it names the bucket
+		t.Fatal(err)
+	}
+	s.fails(exitUnavailable, []string{"name the bucket"}, s.sending("--once")...)
+	s.wantText(s.ok(s.sending("--once", "--cold", bucket)...), "sent 2 records")
 }
 
 func TestSendRefusesMistakes(t *testing.T) {
