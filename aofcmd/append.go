@@ -212,7 +212,7 @@ func (o *cutOptions) check(given bool) (f records.Format, err error) {
 
 // append appends the files.
 func (a *app) append(ctx context.Context, ap *appender, name string, files []string, format records.Format) error {
-	if err := checkName(name); err != nil {
+	if err := checkAppendedName(name); err != nil {
 		return err
 	}
 	ins, err := a.openInputs(files)

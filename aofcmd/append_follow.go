@@ -32,7 +32,7 @@ func checkFollowArgs(flags *pflag.FlagSet, args []string) (err error) {
 
 // followFile appends the lines that are written to a file, until ctx ends.
 func (a *app) followFile(ctx context.Context, stream, path, state string) error {
-	if err := checkName(stream); err != nil {
+	if err := checkAppendedName(stream); err != nil {
 		return err
 	}
 	info, err := os.Stat(path)

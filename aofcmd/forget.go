@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,7 +70,7 @@ func (a *app) forgetCommand() *cobra.Command {
 				return usagef("give one stream, or leave out --before and --id", "--before and --id are for one stream")
 			}
 			for _, name := range args {
-				if err := checkName(name); err != nil {
+				if err := cmp.Or(checkName(name), spareCursors(name, false)); err != nil {
 					return err
 				}
 			}
@@ -138,6 +139,9 @@ type forgetPlan struct {
 }
 
 func (a *app) wouldForget(v *aof.View, name string, o aof.ForgetOptions) error {
+	if err := spareCursorsByID(v.Streams(), o.ID); err != nil {
+		return err
+	}
 	there := false
 	for called, info := range v.Streams() {
 		if o.ID == info.ID || o.ID == 0 && called == name {
@@ -207,6 +211,9 @@ func (p forgetPlan) text(w io.Writer) {
 const outOfReach = "snapshots of the disk, older versions of objects, backups, buckets that the store used before, and other copies of the directory"
 
 func (a *app) forget(ctx context.Context, s *aof.Store, name string, o aof.ForgetOptions) error {
+	if err := spareCursorsByID(s.Streams(), o.ID); err != nil {
+		return err
+	}
 	report := forgetReport{Stream: name, ID: o.ID, backup: isBackup(s)}
 	for called, info := range s.Streams() {
 		if o.ID != 0 && info.ID != o.ID || o.ID == 0 && called != name {

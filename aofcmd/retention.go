@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -164,6 +165,9 @@ func (f *retentionFlags) check(args []string) error {
 		return usagef("a stream has limits, or --keep-all, or --default", "these limits contradict each other")
 	case action == "set" && !limits && !f.keepAll && !f.asStore:
 		return usagef("name a limit, or --keep-all, or --default", "aof retention set wants to know how much to keep")
+	}
+	if action == "set" && !f.keepAll {
+		return cmp.Or(checkName(args[1]), spareCursors(args[1], false))
 	}
 	if len(args) == 2 {
 		return checkName(args[1])

@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,7 @@ import (
 )
 
 func (a *app) rmCommand() *cobra.Command {
-	dry, yes := false, false
+	dry, yes, force := false, false, false
 	cmd := &cobra.Command{
 		Use:   "rm STREAM",
 		Short: "Delete a stream with all its records",
@@ -29,7 +30,7 @@ disk space that was freed, in bytes:
 		Example: "  aof rm orders --dry-run\n  aof rm orders\n  aof rm -- '-odd name'",
 		Args:    arguments(1, 1, "STREAM"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkName(args[0]); err != nil {
+			if err := cmp.Or(checkName(args[0]), spareCursors(args[0], force)); err != nil {
 				return err
 			}
 			plan := func(v *aof.View) error { return a.wouldRemove(cmd.Context(), v, args[0]) }
@@ -47,6 +48,7 @@ disk space that was freed, in bytes:
 	}
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say how many records would be deleted")
 	yesFlag(cmd, &yes)
+	forceFlag(cmd, &force)
 	return a.jsonFlag(a.changeFlags(cmd))
 }
 
@@ -66,6 +68,7 @@ func (a *app) wouldRemove(ctx context.Context, v *aof.View, name string) error {
 	return a.report(rmReport{Stream: name, ID: info.ID, Removed: info.Records(), DryRun: true}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s: would be deleted with %s\n", quoteName(name), plural(info.Records(), "record"))
 		fmt.Fprint(w, a.clock.cameText(ctx, v, name, info.Bounds.First, info.Bounds.Durable))
+		fmt.Fprint(w, unsentText(v.Sending(), name, info.Bounds.First, info.Bounds.Durable))
 	})
 }
 

@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,7 @@ import (
 )
 
 func (a *app) trimCommand() *cobra.Command {
-	what, dry, yes := trimmed{before: number{least: 1}}, false, false
+	what, dry, yes, force := trimmed{before: number{least: 1}}, false, false, false
 	cmd := &cobra.Command{
 		Use:   "trim STREAM {--before SEQ | --older-than TIME}",
 		Short: "Remove the oldest records of a stream",
@@ -34,7 +35,7 @@ disk space that was freed, in bytes:
 		Example: "  aof trim orders --before 1000 --dry-run\n  aof trim orders --before 1000\n  aof trim orders --older-than 90d --json",
 		Args:    arguments(1, 1, "STREAM --before SEQ"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkName(args[0]); err != nil {
+			if err := cmp.Or(checkName(args[0]), spareCursors(args[0], force)); err != nil {
 				return err
 			}
 			if what.before.set == what.olderThan.set {
@@ -62,6 +63,7 @@ disk space that was freed, in bytes:
 	cmd.Flags().Var(&what.olderThan, "older-than", "remove what was accepted before this time, such as 90d ago")
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say which records would be removed")
 	yesFlag(cmd, &yes)
+	forceFlag(cmd, &force)
 	return a.jsonFlag(a.changeFlags(cmd))
 }
 
@@ -113,6 +115,7 @@ func (a *app) wouldTrim(ctx context.Context, v *aof.View, name string, what *tri
 	return a.report(report, func(w io.Writer) {
 		fmt.Fprintf(w, "%s: %s would be removed (%s), and left: %s\n", quoteName(name), plural(report.Removed, "record"), seqRange(b.First, first-1), seqRange(first, b.Durable))
 		fmt.Fprint(w, a.clock.cameText(ctx, v, name, b.First, min(first-1, b.Durable)))
+		fmt.Fprint(w, unsentText(v.Sending(), name, b.First, min(first-1, b.Durable)))
 	})
 }
 

@@ -30,6 +30,16 @@ func sparingCursors(caller Caller) Caller {
 const whyNotCursors = `. The server keeps the cursors of its senders in that stream: nobody else writes to it, ` +
 	`and all else needs the right "admin" too`
 
+// changedStream is call.stream for a route that removes records or sets limits. It refuses aof.SendersStream to an
+// admin too, because the page and a script that trims every stream do not know what that one is for.
+func changedStream(c *call) (*aof.Stream, error) {
+	if c.name == aof.SendersStream {
+		return nil, problem("invalid", "the server keeps the cursors of its senders in %s, and trims it by itself. "+
+			"Without them, records arrive a second time. `aof trim` and `aof rm` do it with --force", c.name)
+	}
+	return c.stream()
+}
+
 // senderOf returns the caller as package sent needs it.
 func senderOf(c *call) *sent.Caller {
 	may := func(right Right) func(string) error {

@@ -154,7 +154,7 @@ func (c *call) delete() error {
 	if err != nil {
 		return err
 	}
-	st, err := c.stream()
+	st, err := changedStream(c)
 	if err != nil {
 		return err
 	}
@@ -180,7 +180,7 @@ func (c *call) trim() error {
 	if ask.Before == 0 {
 		return problem("invalid", `say before which record to trim: {"before":101} keeps 101 and what follows`)
 	}
-	st, err := c.stream()
+	st, err := changedStream(c)
 	if err != nil {
 		return err
 	}
@@ -227,7 +227,7 @@ func (c *call) setRetention() error {
 		}
 		limits = &r
 	}
-	st, err := c.stream()
+	st, err := changedStream(c)
 	if err != nil {
 		return err
 	}

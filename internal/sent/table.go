@@ -107,7 +107,7 @@ func (t *Table) with(ctx context.Context, do func() error) error {
 	}
 	if errors.Is(err, aof.ErrCorrupt) {
 		return fmt.Errorf("it is not known how far the senders have come: %w. Mend the store, or trim that stream "+
-			"behind the damage: records may then arrive a second time", err)
+			"behind the damage, with `aof trim --force`: records may then arrive a second time", err)
 	}
 	if err != nil {
 		return err

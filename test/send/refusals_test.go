@@ -178,6 +178,11 @@ func TestTheCursorsAreOutOfTheWay(t *testing.T) {
 		for _, err := range []error{appending, st.TrimBefore(t.Context(), 2), c.DeleteStream(t.Context(), st.Name())} {
 			equal(t, "refused", err != nil && strings.Contains(err.Error(), "cursors of its senders"), true)
 		}
+		centre.grant("all")
+		limiting := st.SetRetention(t.Context(), &aof.Retention{MaxRecords: 1})
+		for _, err := range []error{limiting, st.TrimBefore(t.Context(), 2), c.DeleteStream(t.Context(), st.Name())} {
+			kit.ExpectSays(t, "an admin", err, aof.ErrInvalid, "cursors of its senders")
+		}
 		for rec, err := range c.Read(t.Context(), aof.StoreReaderOptions{ToNewest: true}) {
 			check(t, err)
 			equal(t, "read", rec.Stream, "a")
