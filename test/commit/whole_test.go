@@ -160,7 +160,7 @@ func TestAStreamIsDeletedWhileACommitWaits(t *testing.T) {
 				c.If = []aof.Condition{{Stream: "b", After: aof.Cursor{Stream: end.Stream, Seq: 2}}}
 			}
 			_, err = s.TryCommit(c)
-			kit.Blocked(t, err, aof.BlockFlush)
+			_ = kit.Blocked(t, err, aof.BlockFlush)
 			var done aof.Receipt
 			go func() { done, err = s.Commit(kit.Ctx, c) }()
 			synctest.Wait()
