@@ -3,6 +3,7 @@ package aofcmd
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp/tokenfile"
 )
 
@@ -29,6 +31,33 @@ func aStoppedShipper(o *onCall) {
 	o.service.gives(201, "POST", ordersRoute+"?create=true", "2")
 	o.types("aof ls --silent")
 	o.over("2\n")
+}
+
+// unsent has the program keep a record for a server that has never answered.
+func unsent(o *onCall, url string) {
+	o.aged(2*time.Hour, "1\n")
+	s, err := aof.Open(o.t.Context(), o.dir, &aof.Options{Now: func() time.Time { return time.Now().Add(-2 * time.Hour) }})
+	o.must(err)
+	o.must(errors.Join(s.Sending().Keep(url, nil), s.Close()))
+	o.begin()
+	o.finds("unsent")
+	o.wantText(o.types("aof info"), "1 record is not sent")
+	o.puts("URL", url)
+}
+
+func aServerThatWasAway(o *onCall) {
+	centre := newCLI(o.t).serve()
+	unsent(o, centre.URL)
+	o.token = centre.away().token
+	o.types("aof send URL --once")
+	o.wantText(centre.away().ok("cat", "orders"), "1\n")
+	o.over("1\n")
+}
+
+func aMistypedServer(o *onCall) {
+	unsent(o, "http://centre.invalid")
+	o.types("aof send --stop URL")
+	o.over("1\n")
 }
 
 func anExpiredCertificate(o *onCall) {

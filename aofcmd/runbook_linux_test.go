@@ -35,6 +35,7 @@ var situations = map[string][]situation{
 	"Old records are not removed": {{"the limit is right", aRightLimit}, {"the limit is mistyped", aMistypedLimit}},
 	"Only here grows":             {{"none wait", fewAppends}, {"the bucket is not there", anUnmountedBucket}},
 	"A stream is silent":          {{"a shipper has stopped", aStoppedShipper}},
+	"Records are not sent":        {{"the server is back", aServerThatWasAway}, {"a mistyped URL", aMistypedServer}},
 	"Syncs are slow":              {{"another program", aBusyDisk}},
 	"The program is not scraped":  {{"an expired certificate", anExpiredCertificate}},
 	"Clients are refused":         {{"lost tokens", lostTokens}, {"an expired token", anExpiredToken}},
