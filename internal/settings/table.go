@@ -50,7 +50,7 @@ var All = []*Setting{
 	},
 	{
 		Key: "max_record", field: "MaxRecord",
-		Help:  "size of the largest record",
+		Help:  "size of the largest record, with its type and headers",
 		value: sizeOf(func(o *Values) *int64 { return &o.MaxRecord }),
 	},
 	{
