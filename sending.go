@@ -76,6 +76,7 @@ func sendingError(server string, err error) error {
 type SendNote struct {
 	Streams []SentStream // other streams stay as they were noted
 	Err     error        // why the attempt failed; nil if the server has just answered
+	Stopped string       // why the server does not take some streams, although it answers; "" if it takes all
 }
 
 // SentStream says how far a server has one stream.
@@ -105,6 +106,11 @@ func (g *Sending) Note(server string, news SendNote) error {
 		} else {
 			n.ReachedMs, n.FailedMs, n.Failure = now, 0, ""
 		}
+		if n.Stopped = news.Stopped; n.Stopped == "" {
+			n.StoppedMs = 0
+		} else if n.StoppedMs == 0 {
+			n.StoppedMs = g.now().UnixMilli()
+		}
 		g.log.Prune(n)
 		for _, s := range news.Streams {
 			noted := unsent.Stream{
@@ -130,6 +136,9 @@ type SendState struct {
 	Unsent  uint64    // the sum for all Streams
 	Kept    uint64    // the same
 	Streams []SendStreamState
+
+	Stopped      string    // as in SendNote
+	StoppedSince time.Time // since when Stopped is not empty
 }
 
 // SendStreamState is the part of a SendState for one stream.
@@ -171,7 +180,7 @@ func (g *Sending) stateOf(to *unsent.Server, names []catalog.Named) SendState {
 	}
 	state := SendState{
 		Server: to.Server, Names: to.Names, Since: at(to.SinceMs), Reached: at(to.ReachedMs), Failed: at(to.FailedMs),
-		Failure: to.Failure,
+		Failure: to.Failure, Stopped: to.Stopped, StoppedSince: at(to.StoppedMs),
 	}
 	if to.Unreadable {
 		state.Failure = "the file of this name, which says where the store sends to, cannot be read"

@@ -108,7 +108,7 @@ func (c *Client) Send(ctx context.Context, from Source, o *SendOptions) (SendPro
 		err = inVain(ctx, s.progress.Err)
 	}
 	if !s.progress.Answered.IsZero() || s.progress.Err != nil {
-		err = cmp.Or(err, s.notes.write(s.progress.Err))
+		err = cmp.Or(err, s.notes.write(&s.progress))
 	}
 	return s.progress, cmp.Or(err, s.stoppedErr())
 }
@@ -197,7 +197,7 @@ func (s *sender) run(ctx context.Context) error {
 			s.progress.Err, s.progress.CaughtUp, s.progress.Safe = f.err, false, false
 			s.report()
 		}
-		if err := s.notes.writeIfDue(s.progress.Err); err != nil {
+		if err := s.notes.writeIfDue(&s.progress); err != nil {
 			return err
 		}
 		if s.o.ToNewest {

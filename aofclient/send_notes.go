@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/aof2/aof"
@@ -147,6 +148,7 @@ type notes struct {
 	before         map[string]aof.SendStreamState // as noted before the call, of streams that it has not noted since
 	changed        map[*outgoing]struct{}
 	failure        string    // as noted
+	stopped        string    // as noted
 	written        time.Time // when the last note was
 	due            time.Time
 }
@@ -166,6 +168,7 @@ func (n *notes) begin(names []string) error {
 			continue
 		}
 		n.failure, n.written, n.streams, n.older = s.Failure, s.Reached, len(s.Streams), true
+		n.stopped = s.Stopped
 		for _, st := range s.Streams {
 			n.before[st.Stream] = st
 		}
@@ -184,40 +187,63 @@ func (n *notes) undo() error {
 func (n *notes) change(st *outgoing) { n.changed[st] = struct{}{} }
 
 // writeIfDue is write, about once a second. It waits longer with many streams, because a note rewrites them all.
-func (n *notes) writeIfDue(failure error) error {
+func (n *notes) writeIfDue(p *SendProgress) error {
 	if time.Now().Before(n.due) {
 		return nil
 	}
 	n.due = time.Now().Add(time.Second/2 + time.Duration(max(n.streams, len(n.changed)))*time.Second/10_000)
-	return n.write(failure)
+	return n.write(p)
 }
 
 // write notes the changes, if there are any. Its only error is errStopped: after other failures retention keeps more,
 // and the next note has the same streams again.
-func (n *notes) write(failure error) error {
+func (n *notes) write(p *SendProgress) error {
 	if n.to == nil {
 		clear(n.changed)
 		return nil
 	}
-	note, text := aof.SendNote{Err: failure}, ""
-	if failure != nil {
-		text = failure.Error()
+	note, text := aof.SendNote{Err: p.Err, Stopped: stoppedText(p, n.stopped)}, ""
+	if answer, is := errors.AsType[*AnswerError](p.Err); is && answer.Kind != "" { // or "full" would seem to be this store
+		note.Err = fmt.Errorf("the server says: %s", answer.Detail)
+	}
+	if p.Err != nil {
+		text = note.Err.Error()
 	}
 	for st := range n.changed {
 		if one := n.of(st); n.differs(&one) {
 			note.Streams = append(note.Streams, one)
 		}
 	}
-	if age := time.Since(n.written); len(note.Streams) > 0 || (text == "") != (n.failure == "") || age.Abs() > greetEvery {
+	turned := (text == "") != (n.failure == "") || note.Stopped != n.stopped
+	if len(note.Streams) > 0 || turned || time.Since(n.written).Abs() > greetEvery {
 		if err := n.to.Note(n.server, note); errors.Is(err, aof.ErrNotFound) {
 			return errStopped
 		} else if err != nil {
 			return nil //nolint:nilerr // see above
 		}
-		n.failure, n.written = text, time.Now()
+		n.failure, n.stopped, n.written = text, note.Stopped, time.Now()
 	}
 	n.changed = map[*outgoing]struct{}{}
 	return nil
+}
+
+// stoppedText says why streams have stopped. Each round finds its stops anew, so the earlier text stays until a round
+// has come to the end without one.
+func stoppedText(p *SendProgress, earlier string) string {
+	if len(p.Stopped) == 0 {
+		if p.CaughtUp {
+			return ""
+		}
+		return earlier
+	}
+	first := max(0, slices.IndexFunc(p.Stopped, func(s SendStop) bool { return !errors.As(s.Err, new(*sharedError)) }))
+	stop := p.Stopped[first]
+	why := strings.TrimPrefix(stop.Err.Error(), "aof: ")
+	text := fmt.Sprintf("stream %q is not sent from record %d on: %s", stop.Stream, stop.Next, why)
+	if len(p.Stopped) > 1 {
+		text += fmt.Sprintf("; %d streams wait in all", len(p.Stopped))
+	}
+	return text
 }
 
 // of returns the note for a stream.

@@ -374,7 +374,7 @@ func (r *round) hear(o outcome) *failure {
 
 // tick does the work that is due by the clock.
 func (r *round) tick() *failure {
-	if err := r.notes.writeIfDue(r.progress.Err); err != nil {
+	if err := r.notes.writeIfDue(&r.progress); err != nil {
 		return r.here(err)
 	}
 	if len(r.streams) > r.most && r.flying == nil {

@@ -16,10 +16,11 @@ const infoSendingHelp = `
 "sends to" is a server to which aof send or a program sends the store, and how far that has
 come. Retention keeps the records that are not safe there. "gap" names records that the
 server lacks for good, and "parted" a stream of which the server has another history.
+"stopped" says why the server does not take a stream, although it answers.
 With --json, sends is absent if the store or the stream is not sent; more counts the gaps
 and partings beyond the first 20:
   {"sends":[{"server":"https://centre","names":["sales"],"since":"TIME","reached":"TIME",
-   "failure":"why","unsent_records":3,"kept_records":5,
+   "failure":"why","stopped":"why","stopped_since":"TIME","unsent_records":3,"kept_records":5,
    "gaps":[{"stream":"s","first":1,"last":9}],
    "parted":[{"stream":"s","after":20,"into":"s@1a2b3c4d"}],"more":1}]}
 
@@ -56,6 +57,10 @@ func sendsRows(c *clock, all []wire.Sends) (rows []string) {
 		}
 		if to.Failure != "" {
 			rows = append(rows, "  failure\t"+strings.Join(strings.Fields(to.Failure), " "))
+		}
+		if to.Stopped != "" {
+			why := strings.Join(strings.Fields(to.Stopped), " ")
+			rows = append(rows, "  stopped\tsince "+c.wholeTime(to.StoppedSince)+": "+why)
 		}
 		for _, gap := range to.Gaps {
 			rows = append(rows, "  gap\t"+gapText(gap))

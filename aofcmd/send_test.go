@@ -179,6 +179,7 @@ func TestAStreamWithoutARightIsNamedAndTheOthersAreSent(t *testing.T) {
 	s.sell("debug", "x\n")
 	s.sell("sales", "a\n")
 	s.fails(exitUnavailable, []string{"debug is not sent from seq 1 on", "sent 1 record"}, s.sending("--once")...)
+	s.wantText(s.ok("info"), "stopped", `"debug" is not sent from record 1 on`, `needs the right "append"`)
 }
 
 func TestSendReadsRecordsThatAreOnlyInTheBucketOfTheSender(t *testing.T) {

@@ -18,6 +18,14 @@ func (s *State) unsent() *wire.Finding {
 	for i := range s.Sends {
 		to := &s.Sends[i]
 		silent := s.Now.Sub(cmp.Or(to.Reached, to.Since))
+		if stopped := s.Now.Sub(to.StoppedSince); to.Unsent > 0 && to.Stopped != "" && stopped >= longUnsent &&
+			silent < longUnsent {
+			return &wire.Finding{
+				Kind: "unsent", Why: to.Stopped, Runbook: unsentRunbook,
+				What: fmt.Sprintf("%s answers, but has not taken some streams for %s.", to.Server, lasting(stopped)),
+				Do:   "Give the token the right, or raise the limits of the server. Sending then goes on by itself.",
+			}
+		}
 		if to.Kept == 0 || silent < longUnsent {
 			continue
 		}

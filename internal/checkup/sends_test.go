@@ -38,3 +38,14 @@ func TestFindingsNameTheServerThatRecordsAreKeptFor(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoppedStreamIsAFindingAlthoughTheServerAnswers(t *testing.T) {
+	now := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
+	for since, want := range map[time.Duration]int{time.Minute: 0, 2 * time.Hour: 1} {
+		to := wire.Sends{Server: "https://c", Unsent: 3, Kept: 3, Reached: now, Stopped: "why", StoppedSince: now.Add(-since)}
+		state := checkup.State{Stats: &aof.Stats{}, Now: now, Sends: []wire.Sends{to}}
+		if found := state.Findings(); len(found) != want || want > 0 && (found[0].Kind != "unsent" || found[0].Why == "") {
+			t.Errorf("stopped for %s: found %+v", since, found)
+		}
+	}
+}

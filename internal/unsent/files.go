@@ -42,7 +42,9 @@ type Note struct {
 	ReachedMs int64             `json:"reached,omitempty"` // when the server last answered
 	FailedMs  int64             `json:"failed,omitempty"`  // when the last attempt failed; 0 if it did not
 	Failure   string            `json:"failure,omitempty"`
-	Streams   map[uint32]Stream `json:"streams,omitempty"` // by ordinal
+	Stopped   string            `json:"stopped,omitempty"`    // why the server does not take some streams
+	StoppedMs int64             `json:"stopped_at,omitempty"` // since when there is such a stream
+	Streams   map[uint32]Stream `json:"streams,omitempty"`    // by ordinal
 }
 
 // Stream is how far a server has the records of one stream.

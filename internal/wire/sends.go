@@ -18,6 +18,9 @@ type Sends struct {
 	Unsent  uint64    `json:"unsent_records"`
 	Kept    uint64    `json:"kept_records"` // these, and those that the server's bucket does not have yet
 
+	Stopped      string    `json:"stopped,omitempty"` // why the server does not take some streams, although it answers
+	StoppedSince time.Time `json:"stopped_since,omitzero"`
+
 	Gaps   []SendsGap     `json:"gaps,omitempty"`
 	Parted []SendsParting `json:"parted,omitempty"`
 	More   int            `json:"more,omitempty"` // gaps and partings that were left out
@@ -45,7 +48,9 @@ func OfSends(servers []aof.SendState, stream string) (all []Sends) {
 	for _, s := range servers {
 		w := Sends{Server: s.Server, Names: s.Names, Since: s.Since.UTC(), Reached: s.Reached.UTC()}
 		w.Failure = strings.TrimPrefix(s.Failure, "aof: ")
-		if stream != "" {
+		if stream == "" { // the text may name another stream
+			w.Stopped, w.StoppedSince = s.Stopped, s.StoppedSince.UTC()
+		} else {
 			at := slices.IndexFunc(s.Streams, func(one aof.SendStreamState) bool { return one.Stream == stream })
 			if at < 0 {
 				continue

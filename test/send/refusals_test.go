@@ -89,6 +89,32 @@ func TestASenderNeedsRights(t *testing.T) {
 	})
 }
 
+func TestTheSenderNotesSinceWhenAStreamIsStopped(t *testing.T) {
+	between(t, func(t *testing.T, till, centre *node) {
+		state := func() aof.SendState {
+			servers, err := till.store.Sending().Servers()
+			check(t, err)
+			return servers[0]
+		}
+		centre.grant("append:a", "create:a")
+		till.commit("a", "1", "b", "2")
+		_, _ = till.trySend(centre, aofclient.SendOptions{})
+		first := state()
+		equal(t, first.Stopped, strings.HasPrefix(first.Stopped, `stream "b" is not sent from record 1 on`), true)
+		pass(time.Minute)
+		centre.setLine(func(*http.Request, func() *http.Response) (*http.Response, error) { return nil, errCut })
+		till.keepSending(centre, aofclient.SendOptions{})
+		pass(time.Minute)
+		centre.setLine(func(_ *http.Request, pass func() *http.Response) (*http.Response, error) { return pass(), nil })
+		pass(11 * time.Minute)
+		equal(t, "since, after an outage and more attempts", state().StoppedSince, first.StoppedSince)
+		centre.grant("append:*", "create:*")
+		pass(6 * time.Minute)
+		centre.has("*", "1 2")
+		equal(t, "stopped at last", state().Stopped, "")
+	})
+}
+
 // post sends a request as a sender of another make would.
 func (n *node) post(path, body string) (status int, text string) {
 	r, err := http.NewRequestWithContext(n.t.Context(), http.MethodPost, address+path, strings.NewReader(body))

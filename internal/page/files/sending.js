@@ -21,6 +21,7 @@ function server(to) {
   return [
     el('p', null, given(to.server), ': ', far, to.reached ? `. It last answered ${ago(to.reached)}.` : '. It has never answered.'),
     to.failure ? el('p.small', null, `The last attempt failed: ${visible(to.failure)}`) : null,
+    to.stopped ? el('p', null, el('strong', null, 'Stopped'), ` ${ago(to.stopped_since)}: ${visible(to.stopped)}`) : null,
     to.names ? el('p.small', null, `Only these streams are sent: ${visible(to.names.join(', '))}`) : null,
     list([
       ...(to.gaps ?? []).map((g) => ['The server lacks ', seqs(g), ' of ', stream(g.stream), ', and this store cannot give them any more.']),
