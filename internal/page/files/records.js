@@ -180,8 +180,8 @@ export class Records {
     const length = r.bytes ?? bytesOf(r).length;
     const rest = r.bytes ? el('p.small', null, `The first ${size(bytesOf(r).length)} of ${size(length)}. `,
       el('button.link', {type: 'button', onclick: () => this.app.act(() => this.open(r, content, rest))}, 'Show more'), ' · ', this.saver(r)) : null;
-    const time = [moment(r.time, true), r.event_time ? `event ${moment(r.event_time, true)}` : null].filter(Boolean).join(' · ');
-    return el('li', {tabindex: -1}, el('div.head', null, el('a', {href: `#/records/${encodeURIComponent(this.name)}?from=${r.seq}`}, count(r.seq)), el('time', {datetime: r.time}, time)), el('div', null, labels(r), content, rest), el('span.small', null, size(length)));
+    const event = r.event_time ? el('time', {datetime: r.event_time}, `event ${moment(r.event_time, true)}`) : null;
+    return el('li', {tabindex: -1}, el('div.head', null, el('a', {href: `#/records/${encodeURIComponent(this.name)}?from=${r.seq}`}, count(r.seq)), el('time', {datetime: r.time}, moment(r.time, true)), event), el('div', null, labels(r), content, rest), el('span.small', null, size(length)));
   }
 
   saver(r) {
