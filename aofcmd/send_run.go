@@ -214,15 +214,28 @@ func isItself(err error) bool {
 }
 
 func (s *sender) explain(err error) error {
+	answer, answered := errors.AsType[*aofclient.AnswerError](err)
 	switch {
 	case s.stopped > 0 && err != nil:
 		what := fmt.Sprintf("%s not sent to the end, as the notes say", isAre(uint64(s.stopped), "stream"))
-		do := "give the token the right, or raise the limits of the server, or trim the record here"
+		do := "raise the limits of the server, or give the record up with `aof trim` here"
+		if answered && answer.Kind == "forbidden" {
+			do = "look at --prefix, or give the token the right at the server: `aof token change NAME --allow GRANT`"
+		}
 		return &failure{code: classify((&remote{app: s.far}).explain("", err)).code, what: what, do: do}
 	case errors.Is(err, cold.ErrUnavailable) && s.app.settings.Given.Bucket == "": // the bucket of this store
 		return withoutBucket(err)
 	case errors.Is(err, cold.ErrUnavailable):
 		return err
+	case answered && answer.Kind == "full":
+		what := s.url + " is full"
+		if full, is := errors.AsType[*aof.FullError](err); is {
+			what += strings.TrimPrefix(fullText(full), "the store is full")
+		}
+		return &failure{code: exitIO, what: what, do: "make room at the server, and trim nothing here" + runAgain}
+	case answered && answer.Status == http.StatusNotFound && answer.Kind == "invalid": // it lacks the routes
+		return &failure{code: exitUnavailable, what: s.url + ": " + answer.Detail,
+			do: "if the URL is wrong instead, such as by a path at its end: `aof send --stop " + s.url + "`"}
 	case isItself(err):
 		do := "name another server. If `aof info` still lists this one, run `aof send --stop " + s.url + "`"
 		return &failure{code: exitUsage, what: strings.TrimPrefix(plain(err), "invalid: "), do: do}

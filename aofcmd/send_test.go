@@ -1,7 +1,10 @@
 package aofcmd
 
 import (
+	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -178,7 +181,8 @@ func TestAStreamWithoutARightIsNamedAndTheOthersAreSent(t *testing.T) {
 	s.centre = centre.serve()
 	s.sell("debug", "x\n")
 	s.sell("sales", "a\n")
-	s.fails(exitUnavailable, []string{"debug is not sent from seq 1 on", "sent 1 record"}, s.sending("--once")...)
+	says := []string{"debug is not sent from seq 1 on", "sent 1 record", "aof token change"}
+	s.fails(exitUnavailable, says, s.sending("--once")...)
 	s.wantText(s.ok("info"), "stopped", `"debug" is not sent from record 1 on`, `needs the right "append"`)
 }
 
@@ -204,4 +208,17 @@ func TestSendRefusesMistakes(t *testing.T) {
 	newCLI(t).fails(exitNotFound, []string{"no store"}, s.sending()...)
 	(&shop{cli: s.centre.c}).sell("own", "x\n")
 	s.centre.c.fails(exitUsage, []string{"this very store"}, s.sending()...)
+}
+
+func TestSendSaysThatItIsTheServerWhichIsFullOrTooOld(t *testing.T) {
+	s := newShop(t)
+	s.fails(exitUnavailable, []string{"too old", "--stop"}, "send", s.centre.URL+"/v1", "--token-file", s.token)
+	full := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusInsufficientStorage)
+		_, _ = io.WriteString(w, `{"kind":"full","detail":"full: no room","why":"no room"}`)
+	}))
+	defer full.Close()
+	s.fails(exitIO, []string{full.URL + " is full: no room", "trim nothing here"}, "send", full.URL, "--once")
+	s.wantText(s.ok("info"), "the server says: full")
 }
