@@ -79,13 +79,15 @@ type Sender = sent.Sender
 // is in the server's bucket, if there is one. Until then retention keeps it here: see aof.Sending.
 //
 // A stream stops if the server will not take its next record: the record or its commit is too large, a right is
-// missing, or the stream has records that came from this server. Streams that share a later commit with a stopped one
-// stop there too. All others go on. SendProgress and Options.Logger name stops, gaps and parted histories.
+// missing, or the stream has records that came from this server. It also stops at damage that may pass, such as a read
+// error of the disk. Streams that share a later commit with a stopped one stop there too. All others go on.
+// SendProgress and Options.Logger name stops, gaps and parted histories.
 //
 // Send outlasts outages. It returns when ctx ends, when the client or the store is closed, or after Sending.Stop
 // (aof.ErrNotFound). It also returns if the server's first answer refuses the token, or shows that the server is too
 // old or is the store itself (aof.ErrInvalid). With ToNewest, it gives up as other calls do (Options.FirstWait and
-// MostWait), and it returns the errors of stopped streams once the others are sent. After any error, call it again.
+// MostWait, which here counts for the server's bucket too), and it returns the errors of stopped streams once the
+// others are sent. After any error, call it again.
 func (c *Client) Send(ctx context.Context, from Source, o *SendOptions) (SendProgress, error) {
 	if from == nil {
 		return SendProgress{}, fmt.Errorf("%w: there is no store to send", aof.ErrInvalid)
@@ -148,9 +150,10 @@ type sender struct {
 	retryAt time.Time // when stopped streams are tried again
 	retries tries
 
-	progress  SendProgress
-	news      bool  // progress has changed since it was last reported
-	bucketErr error // why the server's bucket lacks records
+	progress    SendProgress
+	news        bool  // progress has changed since it was last reported
+	bucketErr   error // why the server's bucket lacks records
+	bucketSince time.Time
 }
 
 func newSender(c *Client, from Source, o *SendOptions) *sender {

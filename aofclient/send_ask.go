@@ -83,7 +83,9 @@ func (s *sender) heard(a *sent.Standing) (same bool) {
 		s.size.reset(a.MaxBatch)
 	}
 	s.server, s.server.Streams = *a, nil
-	s.progress.Answered, s.retries.began = time.Now(), time.Now()
+	if s.progress.Answered = time.Now(); !s.size.inVain {
+		s.retries.began = time.Now()
+	}
 	return same
 }
 
@@ -262,34 +264,50 @@ func hasRecord(ctx context.Context, h sent.Handle, m sent.Mark) (bool, error) {
 // lastInCommon returns the last record of a stream that is in one of the server's lives, or least if that is later.
 // The record lies at the earlier end of the newest life that both know.
 func lastInCommon(ctx context.Context, h sent.Handle, lives []sent.Span, least sent.Mark) (sent.Mark, error) {
+	ends := map[uint32]aof.Seq{} // of the lives of which the server has more than this history
+	var last aof.Seq
 	for _, life := range lives {
 		if life.Last.Seq <= least.Seq {
 			break
 		}
-		has, err := hasRecord(ctx, h, life.Last)
-		if has || err != nil {
-			return life.Last, err
-		}
-		first, last := max(life.First, h.Bounds.First, least.Seq+1), min(life.Last.Seq, h.Bounds.Durable)
-		inLife := func(seq aof.Seq) bool {
-			var m sent.Mark
-			if err == nil {
-				m, err = markAt(ctx, h, seq, last)
-			}
-			if m.Seq == 0 || m.Life != life.Last.Life {
-				return false
-			}
-			least = m // the search goes on only behind it
-			return true
-		}
-		if first <= last && inLife(first) {
-			sort.Search(int(last-first), func(i int) bool { return !inLife(first + 1 + aof.Seq(i)) })
-		}
-		if err != nil {
+		if has, err := hasRecord(ctx, h, life.Last); err != nil {
 			return least, err
+		} else if has {
+			least = life.Last
+			break
+		}
+		ends[life.Last.Life], last = life.Last.Seq, max(last, min(life.Last.Seq, h.Bounds.Durable))
+	}
+	// The search follows the lives of this history. The server's span of a life can begin later, behind a gap.
+	for seq := max(h.Bounds.First, least.Seq+1); seq <= last; {
+		end, err := endOfLife(ctx, h, seq, last)
+		if err != nil || end.Seq == 0 {
+			return least, err
+		}
+		if seq = end.Seq + 1; end.Seq <= ends[end.Life] {
+			least = end
 		}
 	}
 	return least, nil
+}
+
+// endOfLife returns the last record up to last that is of the same life as the first readable one from seq on.
+func endOfLife(ctx context.Context, h sent.Handle, seq, last aof.Seq) (sent.Mark, error) {
+	end, err := markAt(ctx, h, seq, last)
+	if first := end.Seq; first != 0 {
+		sort.Search(int(last-first), func(i int) bool {
+			var m sent.Mark
+			if err == nil {
+				m, err = markAt(ctx, h, first+1+aof.Seq(i), last)
+			}
+			if m.Seq == 0 || m.Life != end.Life {
+				return true
+			}
+			end = m // the search goes on only behind it
+			return false
+		})
+	}
+	return end, err
 }
 
 // markAt returns the first readable record from seq to last, or the zero Mark.

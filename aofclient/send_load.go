@@ -176,6 +176,9 @@ func (l *shipment) add(unit []taken, size int, prefix string) {
 type sizing struct {
 	aim  int // a load ends after the batch with which it reaches this size
 	most int // only a load of one unit is larger
+	// inVain says that the last load was of the smallest kind, and had no answer. Answers to questions then do not count
+	// against Options.MostWait.
+	inVain bool
 }
 
 const (
@@ -194,6 +197,7 @@ func (z *sizing) refused(size int) { z.most = min(z.most, size) / 2 }
 
 // took notes how long a load was on its way, and whether it was answered.
 func (z *sizing) took(d time.Duration, answered bool) {
+	z.inVain = !answered && z.aim == leastAim
 	switch {
 	case !answered || d > 10*time.Second:
 		z.aim = max(z.aim/2, leastAim)

@@ -158,7 +158,7 @@ func (r *round) fill(ctx context.Context) error {
 		if r.unit == nil {
 			unit, err := r.reader.read()
 			if err != nil {
-				if err = r.unread(err); err != nil {
+				if err = r.unread(ctx, err); err != nil {
 					return err
 				}
 				continue
@@ -184,7 +184,7 @@ func (r *round) fill(ctx context.Context) error {
 }
 
 // unread handles an error of the reader. It returns the error if the round cannot go on.
-func (r *round) unread(err error) error {
+func (r *round) unread(ctx context.Context, err error) error {
 	var block *aof.WouldBlockError
 	var trimmed *aof.TrimmedError
 	var damage *aof.CorruptError
@@ -196,7 +196,11 @@ func (r *round) unread(err error) error {
 	case errors.As(err, &trimmed) && r.byName[trimmed.Stream] != nil:
 		r.lacking[r.byName[trimmed.Stream]] = trimmed.First - 1
 	case errors.As(err, &damage) && r.byName[damage.Stream] != nil:
-		r.lacking[r.byName[damage.Stream]] = damage.Last
+		if st := r.byName[damage.Stream]; sent.IsLost(r.src, damage) {
+			r.lacking[st] = damage.Last
+		} else {
+			r.stop(ctx, st, max(damage.First, st.loaded.Seq+1), fmt.Errorf("%w; if that lasts, mend or trim the records", err))
+		}
 	default:
 		return err
 	}
@@ -292,6 +296,7 @@ func (r *round) land(ctx context.Context, o outcome) *failure {
 		st.known, st.fork = true, false
 		r.follows(ctx, st, &o.a.Streams[i].Branches[0])
 		r.unsafe.add(st, o.a.Version)
+		delete(r.notes.before, st.name) // it may be of a deleted stream of that name
 		r.notes.change(st)
 	}
 	r.settle(o.a.Safe)
@@ -366,8 +371,15 @@ func (r *round) hear(o outcome) *failure {
 		return r.wentBack()
 	}
 	r.settle(o.a.Safe)
-	if r.news, r.bucketErr = true, nil; o.a.Why != "" {
-		r.bucketErr = fmt.Errorf("%w: the server has the records, and its bucket does not: %s", aof.ErrUnavailable, o.a.Why)
+	if r.bucketErr == nil {
+		r.bucketSince = r.askedAt
+	}
+	if r.news, r.bucketErr = true, nil; o.a.Why == "" {
+		return nil
+	}
+	r.bucketErr = fmt.Errorf("%w: the server has the records, and its bucket does not: %s", aof.ErrUnavailable, o.a.Why)
+	if most := r.c.o.MostWait; r.o.ToNewest && r.progress.CaughtUp && most != 0 && time.Since(r.bucketSince) >= most {
+		return r.here(r.bucketErr)
 	}
 	return nil
 }

@@ -3,14 +3,29 @@ package sent
 import (
 	"context"
 	"iter"
+	"slices"
+	"strings"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/fsys"
 )
 
 // Source is an *aof.Store or an *aof.View.
 type Source interface {
 	End() aof.Position
 	Streams() iter.Seq2[string, aof.StreamInfo]
+	Missing() []aof.MissingRecords
+}
+
+// IsLost reports whether damage is certain: the store lists the records as missing, or the disk has given wrong bytes
+// for a journal file. Other damage may pass, because it can come from a read error or from the way to the bucket.
+func IsLost(src Source, d *aof.CorruptError) bool {
+	if strings.HasPrefix(d.File, "journal/") && !strings.Contains(d.Problem, fsys.BadSector) {
+		return true
+	}
+	return slices.ContainsFunc(src.Missing(), func(m aof.MissingRecords) bool {
+		return m.Stream == d.Stream && m.First <= d.First && d.Last <= m.Last
+	})
 }
 
 // Handle is a stream of a Source.

@@ -54,9 +54,12 @@ var importTable = map[string]row{
 	"internal/serve":    {code: []string{".", "internal/memory", "internal/checkup", "internal/conns", "internal/reload", "internal/wire", "aofhttp", "aofhttp/tokenfile", "aofprom", "github.com/prometheus/client_golang/", "github.com/coreos/go-systemd/v22/"}, tests: []string{"aoftest", "object/objecttest"}},
 	"aofprom":           {code: []string{".", "aofhttp", "internal/wire", "github.com/prometheus/client_golang/"}, tests: []string{"aoftest", "internal/metric", "object/objecttest", "github.com/prometheus/client_model/go"}},
 	"internal/logfile":  {code: []string{"github.com/klauspost/compress/zstd"}},
-	"internal/sent":     {code: []string{".", "internal/ctxerr"}, tests: []string{"aoftest", "object/objecttest"}},
-	"internal/wire":     {code: []string{".", "internal/human"}},
-	"aoftest":           {code: []string{".", "internal/notes", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
+	"internal/sent": {
+		code:  []string{".", "internal/ctxerr", "internal/fsys"},
+		tests: []string{"aoftest", "object/objecttest"},
+	},
+	"internal/wire": {code: []string{".", "internal/human"}},
+	"aoftest":       {code: []string{".", "internal/notes", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
 	"": {
 		code: []string{
 			"internal/tail",
@@ -193,15 +196,17 @@ var importTable = map[string]row{
 	"internal/fsys/fsystest": {code: []string{"internal/fsys"}}, // the conformance suite of file systems
 
 	// Tests of the whole: they stand above everything and nothing imports them.
-	"test/kit":       {code: []string{".", "aoftest", "internal/fsys", "internal/fsys/memfs", "object", "object/objecttest"}},
-	"test/append":    ofPromise,
-	"test/commit":    ofPromise,
-	"test/open":      ofPromise,
-	"test/read":      ofPromise,
-	"test/tiers":     ofPromise,
-	"test/bucket":    ofPromise,
-	"test/pair":      ofPromise,
-	"test/send":      {tests: []string{".", "aofclient", "aofhttp", "aoftest", "internal/sent", "test/kit"}},
+	"test/kit":    {code: []string{".", "aoftest", "internal/fsys", "internal/fsys/memfs", "object", "object/objecttest"}},
+	"test/append": ofPromise,
+	"test/commit": ofPromise,
+	"test/open":   ofPromise,
+	"test/read":   ofPromise,
+	"test/tiers":  ofPromise,
+	"test/bucket": ofPromise,
+	"test/pair":   ofPromise,
+	"test/send": {
+		tests: []string{".", "aofclient", "aofhttp", "aoftest", "internal/fsys", "internal/sent", "object/objecttest", "test/kit"},
+	},
 	"test/backup":    ofPromise,
 	"test/retention": ofPromise,
 	"test/room":      ofPromise,
