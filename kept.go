@@ -110,6 +110,10 @@ func describeKept(ctx context.Context, fsy fsys.FS, dir string) *keptStore {
 		entries[n.In] = append(entries[n.In], n)
 	}
 	for name, info := range v.Streams() {
+		if name == SendersStream { // it only marks the commits that came from senders
+			delete(entries, info.ID)
+			continue
+		}
 		k.Records += info.Records()
 		if entries[info.ID] == nil {
 			entries[info.ID] = []kept.Stream{{}}

@@ -172,9 +172,12 @@ func (k *keeping) damaged(file string) {
 	}
 }
 
+// withCursors selects all streams. A part in SendersStream shows that a kept commit came from a store that sends.
+var withCursors = []string{"*", SendersStream}
+
 // read shows the records of the old store that the winner may lack, in their order.
 func (k *keeping) read(ctx context.Context, see func(*StreamRecord) error, damaged func(*CorruptError) error) error {
-	r, err := k.old.StoreReader(ctx, StoreReaderOptions{})
+	r, err := k.old.StoreReader(ctx, StoreReaderOptions{Names: withCursors})
 	if err != nil {
 		return err
 	}
@@ -270,7 +273,7 @@ func sumKept(ctx context.Context, dir string, o *Options) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = v.Close() }() // it was only read
-	r, err := v.StoreReader(ctx, StoreReaderOptions{})
+	r, err := v.StoreReader(ctx, StoreReaderOptions{Names: withCursors})
 	if err != nil {
 		return nil, err
 	}

@@ -144,6 +144,7 @@ type again struct {
 	Before   uint64 `json:"before"`   // records that the streams had already
 	LeftOut  uint64 `json:"left_out"` // records of streams that have been deleted since
 	Equal    uint64 `json:"equal"`    // records that --equal skip has left out
+	Sent     uint64 `json:"sent"`     // records that are left out, because the stores that sent them do so again
 
 	equal   string // the flag
 	kept    aof.Kept
@@ -238,16 +239,11 @@ func (g *again) find(ctx context.Context, v *aof.View, state *againState) error 
 // send appends the records in their order. A batch has records of one stream that follow each other. The
 // records of a commit go together.
 func (g *again) send(ctx context.Context, v *aof.View) error {
-	r, err := v.StoreReader(ctx, aof.StoreReaderOptions{})
-	if err != nil {
-		return err
-	}
-	defer func() { _ = r.Close() }() // which never fails
 	var batch []aof.Entry
 	var commit []aof.StreamRecord
 	var to *againTarget
 	size := 0
-	for rec, err := range r.All(ctx) {
+	for rec, err := range ownRecords(ctx, v, &g.Sent) {
 		if err != nil {
 			return err
 		}
@@ -345,6 +341,10 @@ func (g *again) text(w io.Writer) {
 	}
 	if g.LeftOut > 0 {
 		fmt.Fprintf(w, ", %d left out", g.LeftOut)
+	}
+	if g.Sent > 0 {
+		fmt.Fprintf(w, "\nleft out: %s from `aof send`, which brings them again; only a sender that is lost cannot",
+			plural(g.Sent, "record"))
 	}
 	more := len(g.kept.Damaged) > 0 || g.kept.Problem != ""
 	for _, s := range g.kept.Streams {

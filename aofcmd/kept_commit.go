@@ -3,6 +3,7 @@ package aofcmd
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 
 	"github.com/aof2/aof"
@@ -11,6 +12,31 @@ import (
 // committer is the leading store, here or at a server.
 type committer interface {
 	Commit(context.Context, *aof.Commit) (aof.Receipt, error)
+}
+
+// ownRecords yields the records of a kept store, but for those that came from stores that send. It counts these in
+// sent. The takeover has taken their cursors back too, so their senders bring them again.
+func ownRecords(ctx context.Context, v *aof.View, sent *uint64) iter.Seq2[aof.StreamRecord, error] {
+	return func(yield func(aof.StreamRecord, error) bool) {
+		r, err := v.StoreReader(ctx, aof.StoreReaderOptions{Names: []string{"*", aof.SendersStream}})
+		if err != nil {
+			yield(aof.StreamRecord{}, err)
+			return
+		}
+		defer func() { _ = r.Close() }() // which never fails
+
+		var load uint64 // the place of the last commit that began with cursors
+		for rec, err := range r.All(ctx) {
+			switch {
+			case err == nil && rec.Stream == aof.SendersStream:
+				load = rec.Commit.Place
+			case err == nil && load != 0 && rec.Commit.Place == load:
+				*sent++
+			case !yield(rec, err):
+				return
+			}
+		}
+	}
 }
 
 // appendCommit appends the kept records of one commit as one commit, unless the log has all of them.

@@ -68,17 +68,12 @@ func (g *again) decide(ctx context.Context, v *aof.View, state *againState) erro
 	if state.Equal = cmp.Or(state.Equal, g.equal); state.Equal != "" {
 		return state.write(g.Dir)
 	}
-	r, err := v.StoreReader(ctx, aof.StoreReaderOptions{})
-	if err != nil {
-		return err
-	}
-	defer func() { _ = r.Close() }() // which never fails
 	got := map[string]map[fingerprint]int{}
 	for name, t := range g.targets {
 		got[name] = maps.Clone(t.got)
 	}
 	equal, stream := 0, ""
-	for rec, err := range r.All(ctx) {
+	for rec, err := range ownRecords(ctx, v, new(uint64)) {
 		if err != nil {
 			return err
 		}

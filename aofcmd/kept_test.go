@@ -18,7 +18,7 @@ import (
 
 // keep puts a kept store into the directory, and returns its path. Each record is in the stream that its first letter
 // names. Stream a had records before, b was created too late, and the deletion of c was taken back.
-// Records that are joined by a plus are one commit.
+// Records that are joined by a plus are one commit. An underscore stands for the cursors of senders.
 func (c *cli) keep(records ...string) string {
 	ctx, dir := c.t.Context(), filepath.Join(c.dir, "kept", "20260102T030405Z")
 	s, err := aof.Open(ctx, dir, nil)
@@ -34,7 +34,8 @@ func (c *cli) keep(records ...string) string {
 			if text == "b1" {
 				entry.Type, entry.Headers = "paid", []aof.Header{{Name: "by", Value: "Ada"}}
 			}
-			commit.Append = append(commit.Append, aof.Part{Stream: text[:1], Records: []aof.Entry{entry}})
+			name := strings.Replace(text[:1], "_", aof.SendersStream, 1)
+			commit.Append = append(commit.Append, aof.Part{Stream: name, Records: []aof.Entry{entry}})
 		}
 		_, err = s.Commit(ctx, &commit)
 		c.must(err)
@@ -125,6 +126,18 @@ func TestAKeptCommitIsAppendedWholeAndOnce(t *testing.T) {
 			t.Errorf("after %q was sent again, the store has %q", sentAgain, got)
 		}
 		c.wantText(c.ok("cat", "b", "--from", "2", "--format", "json"), `"records":2`)
+	}
+}
+
+// The senders bring these records again, also if they come only after the command.
+func TestKeptRecordsThatCameBySendingAreLeftOut(t *testing.T) {
+	c := newCLI(t)
+	c.okPipe("first\n", "append", "a")
+	c.keep("_+_+a1+b1", "a2+b2", "_", "a3", "_+a4")
+	c.wantText(c.ok("kept"), "6 records")
+	c.wantText(c.run("kept", "append").stdout, "3 records appended again", "left out: 3 records from `aof send`")
+	if got := c.ok("cat", "a") + c.ok("cat", "b"); got != "first\na2\na3\nb2\n" {
+		t.Errorf("the store has %q", got)
 	}
 }
 
