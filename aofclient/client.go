@@ -107,6 +107,9 @@ type Client struct {
 	link    link
 	pair    *pair // nil with one address
 
+	lessons atomic.Pointer[lessons] // of the last call of Send; nil while another call has them
+	pace    pace
+
 	life  context.Context // ends with Close
 	end   context.CancelCauseFunc
 	mu    sync.Mutex

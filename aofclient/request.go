@@ -32,6 +32,7 @@ type request struct {
 	accept  string
 	typ     string   // of the body
 	body    [][]byte // whose parts travel end to end; nil is none
+	piece   int      // how many bytes of the body a transport gets at once; 0 is any number
 	changes bool     // it changes something, so it matters whether it arrived
 	again   bool     // it may be sent again after its answer was lost
 	repeats bool     // the answer says whether it had been done before
@@ -56,6 +57,7 @@ type failure struct {
 	after   time.Duration
 	reached bool   // it was the server that refused, and neither starts nor ends
 	follows bool   // another machine is to be asked: this one follows, starts or ends
+	hasty   bool   // the attempt may have had too little time, and the next one has more
 	began   *reach // what the link was when the attempt began
 }
 
@@ -280,6 +282,7 @@ func (c *Client) send(ctx context.Context, rq *request) *failure {
 	var body *sending
 	if rq.body != nil {
 		body = newSending(rq.body, c.o.HTTP == nil)
+		body.piece = rq.piece
 		r.Header["Content-Type"] = []string{rq.typ}
 		r.Body, r.ContentLength, r.GetBody = body, body.size, body.afresh
 		defer body.stop()
@@ -366,6 +369,7 @@ func isType(res *http.Response, want string) bool {
 type sending struct {
 	parts [][]byte
 	size  int64
+	piece int // as in request
 	// honest says that a transport asks for the body once more only if nothing of it was done. That of package http does so behind a reset with
 	// PROTOCOL_ERROR too (golang/go#47635), which no server of aof sends for a request that it has taken.
 	honest bool
@@ -391,6 +395,7 @@ func newSending(parts [][]byte, honest bool) *sending {
 // afresh is the body once more, for a transport that found a connection closed before it could use it.
 func (s *sending) afresh() (io.ReadCloser, error) {
 	again := newSending(s.parts, s.honest)
+	again.piece = s.piece
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.honest {
@@ -407,6 +412,9 @@ func (s *sending) Read(p []byte) (n int, err error) {
 	defer s.mu.Unlock()
 	if s.stopped {
 		return 0, errors.New("the request has ended")
+	}
+	if s.piece > 0 {
+		p = p[:min(len(p), s.piece)]
 	}
 	for s.part < len(s.parts) && n < len(p) {
 		from := s.parts[s.part]

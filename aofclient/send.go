@@ -88,6 +88,9 @@ type Sender = sent.Sender
 // old or is the store itself (aof.ErrInvalid). With ToNewest, it gives up as other calls do (Options.FirstWait and
 // MostWait, which here counts for the server's bucket too), and it returns the errors of stopped streams once the
 // others are sent. After any error, call it again.
+//
+// The next call of the same Client goes on with what this one has learnt of the server and the connection. So use one
+// Client for one View after another.
 func (c *Client) Send(ctx context.Context, from Source, o *SendOptions) (SendProgress, error) {
 	if from == nil {
 		return SendProgress{}, fmt.Errorf("%w: there is no store to send", aof.ErrInvalid)
@@ -103,6 +106,8 @@ func (c *Client) Send(ctx context.Context, from Source, o *SendOptions) (SendPro
 	if err := s.notes.begin(s.o.Names); err != nil {
 		return SendProgress{}, err
 	}
+	s.lessons = c.lessons.Swap(nil)
+	defer s.leave()
 	if err = s.run(ctx); errors.Is(err, errItself) {
 		return s.progress, errors.Join(err, s.notes.undo())
 	}
@@ -142,6 +147,8 @@ type sender struct {
 	own *sent.Table // of the source, which may be a server too
 	led bool        // the source led at the start of the last round, so its history has not been replaced since
 
+	behind bool // as the last request said
+
 	server  sent.Standing // the last answer, without streams
 	streams map[sent.ID]*outgoing
 	size    sizing
@@ -149,6 +156,7 @@ type sender struct {
 	notes   notes
 	retryAt time.Time // when stopped streams are tried again
 	retries tries
+	lessons *lessons // of the call before; nil once they have been applied
 
 	progress    SendProgress
 	news        bool  // progress has changed since it was last reported
@@ -196,6 +204,9 @@ func (s *sender) run(ctx context.Context) error {
 			continue
 		}
 		f.maybe = false // the next round finds out
+		if f.hasty {
+			t.began = time.Now() // that was no time in which the server was away
+		}
 		if !errors.Is(f.err, aof.ErrMismatch) || t.pause.n > unhurried {
 			s.progress.Err, s.progress.CaughtUp, s.progress.Safe = f.err, false, false
 			s.report()
@@ -256,22 +267,22 @@ func (s *sender) stoppedErr() error {
 	return errors.Join(all...)
 }
 
-// Limits for the time of one attempt, so that a server which says nothing is given up.
-const (
-	answerWait  = time.Minute
-	slowestLink = 8 << 10 // bytes a second
-)
+// sendPiece is the largest frame of HTTP/2 that a sender makes. A server shows no sign of life, and sees none, while a
+// frame is on its way, and Go would make frames of up to 512 KiB.
+const sendPiece = 8 << 10
 
 // post sends one request of a sender. It repeats the request only for a server that is busy.
 func (c *Client) post(ctx context.Context, path, typ string, body ...[]byte) (*sent.Standing, *failure) {
 	var a sent.Standing
 	rq := &request{method: http.MethodPost, url: c.urlOf(path), typ: typ, body: body, changes: typ == sent.TypeLoad}
 	rq.take = func(res *http.Response) error { return takeJSON(rq, res, &a) }
-	wait := answerWait
+	rq.piece = sendPiece
+	var size int64
 	for _, part := range body {
-		wait += time.Duration(len(part)/slowestLink) * time.Second
+		size += int64(len(part))
 	}
 	for rest := (pause{}); ; {
+		wait, began := c.pace.limit(size), time.Now()
 		within, cancel := context.WithTimeout(ctx, wait)
 		f := c.attempt(within, rq)
 		late := within.Err() != nil
@@ -281,10 +292,12 @@ func (c *Client) post(ctx context.Context, path, typ string, body ...[]byte) (*s
 			err := &AnswerError{Status: http.StatusOK, Detail: "POST " + path + " was not answered by an aof server"}
 			return nil, &failure{err: err, began: c.link.state.Load()}
 		case f == nil:
+			c.pace.answered(size, time.Since(began))
 			return &a, nil
 		case late:
 			err := unreachable(fmt.Errorf("it has said nothing for %s", wait))
-			return nil, &failure{err: err, passes: true, began: c.link.state.Load()}
+			hasty := ctx.Err() == nil && c.pace.late(size)
+			return nil, &failure{err: err, passes: true, hasty: hasty, began: c.link.state.Load()}
 		case !f.reached || !f.passes || rest.n == unhurried || rest.wait(ctx, f.after, nil) != nil:
 			return nil, senderFailure(f)
 		}

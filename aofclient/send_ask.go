@@ -26,6 +26,8 @@ type outgoing struct {
 	known   bool   // at and fork rest on an answer of the server's present life
 	lives   bool   // the next question asks for its lives
 
+	recalled bool // it is known from the call before, and not from an answer to this call
+
 	at     sent.Mark   // the last record of this history that the server has
 	fork   bool        // the server has another history after at
 	branch sent.Branch // that ends with at, unless fork is set
@@ -63,6 +65,7 @@ func (s *sender) selects(name string) bool {
 
 // greeting returns the common part of requests.
 func (s *sender) greeting(behind bool) sent.Greeting {
+	s.behind = behind
 	return sent.Greeting{Store: sent.ID(s.src.End().Store), Name: s.o.Name, Behind: behind, Life: s.server.Life}
 }
 
@@ -105,7 +108,7 @@ func (s *sender) begin(ctx context.Context) ([]listed, *failure) {
 	}
 	store, is := s.src.(*aof.Store)
 	s.led = !is || store.Turn().Leads
-	q := &sent.Question{Greeting: s.greeting(!s.progress.CaughtUp)}
+	q := &sent.Question{Greeting: s.greeting(!s.progress.CaughtUp && (s.lessons == nil || s.lessons.behind))}
 	a, f := s.c.ask(ctx, q)
 	if f != nil {
 		return nil, f
@@ -115,6 +118,9 @@ func (s *sender) begin(ctx context.Context) ([]listed, *failure) {
 	}
 	s.heard(a)
 	all, err := s.list(ctx)
+	if err == nil {
+		err = s.recall(ctx, all)
+	}
 	if err != nil {
 		return nil, s.here(err)
 	}
@@ -163,7 +169,7 @@ func (s *sender) askAbout(ctx context.Context, all []listed) (left []listed, _ *
 	q := &sent.Question{Greeting: s.greeting(true)}
 	size := 0
 	for _, l := range all[:min(len(all), mostPieces)] {
-		if len(q.Streams) > 0 && size >= s.size.most/2 {
+		if len(q.Streams) > 0 && size >= min(s.size.most/2, s.size.aim/2) {
 			break
 		}
 		q.Streams = append(q.Streams, sent.Asked{Stream: l.id, Name: s.o.Prefix + l.name, Lives: l.lives})
@@ -175,6 +181,9 @@ func (s *sender) askAbout(ctx context.Context, all []listed) (left []listed, _ *
 		s.size.refused(size)
 		return all, nil
 	case f != nil:
+		if !f.reached {
+			s.size.took(0, false)
+		}
 		return nil, f
 	case !s.heard(a):
 		return nil, s.wentBack()
@@ -215,7 +224,7 @@ func (s *sender) resolve(ctx context.Context, l listed, k *sent.Known) error {
 		return err
 	}
 	st := l.outgoing
-	st.known, st.lives, st.refused = true, false, nil
+	st.known, st.recalled, st.lives, st.refused = true, false, false, nil
 	st.at, st.fork, st.branch = common, len(k.Branches) > 0 && (branch == nil || common != at), sent.Branch{}
 	if !st.fork && branch != nil {
 		s.follows(ctx, st, branch)

@@ -127,6 +127,9 @@ func (r *round) run(ctx context.Context) *failure {
 			continue
 		}
 		if r.update(); r.o.ToNewest && r.progress.Safe {
+			if behind := len(r.progress.Stopped) > 0; behind != r.behind {
+				_, _ = r.c.ask(ctx, &sent.Question{Greeting: r.greeting(behind)}) // only for the server's list of senders
+			}
 			return nil
 		}
 		r.watch(ctx)
@@ -329,7 +332,7 @@ func (r *round) refusedLoad(ctx context.Context, l *shipment, f *failure) *failu
 	case errors.As(f.err, &answer) && (answer.Kind == "forbidden" || answer.Kind == "invalid"):
 		// The next question finds the stream, unless all had been asked about already.
 		for _, st := range l.streams {
-			f.passes = f.passes || !st.known
+			f.passes = f.passes || !st.known || st.recalled
 		}
 	}
 	l.doubt(errors.Is(f.err, aof.ErrMismatch))
@@ -377,9 +380,9 @@ func (r *round) hear(o outcome) *failure {
 	if r.news, r.bucketErr = true, nil; o.a.Why == "" {
 		return nil
 	}
-	r.bucketErr = fmt.Errorf("%w: the server has the records, and its bucket does not: %s", aof.ErrUnavailable, o.a.Why)
+	r.bucketErr = fmt.Errorf("%w: %w: %s", aof.ErrUnavailable, sent.ErrNotInBucket, o.a.Why)
 	if most := r.c.o.MostWait; r.o.ToNewest && r.progress.CaughtUp && most != 0 && time.Since(r.bucketSince) >= most {
-		return r.here(r.bucketErr)
+		return &failure{err: r.bucketErr, reached: true, began: r.c.link.state.Load()}
 	}
 	return nil
 }

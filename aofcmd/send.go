@@ -34,8 +34,8 @@ while send does not run. If the store gets full, appends fail. --stop ends that 
 and ends a send that is running. aof info shows the URLs, and how far each has come.
 
 The exit code is 4 if the server refuses the token or is too old, and 2 if it is the store
-itself. With --once, it is also 4 if the server cannot be reached, and not 0 if a stream
-could not be sent. Gaps and parted histories are notes: sending goes on.
+itself. With --once, it is also 4 if the server or its bucket cannot be reached, and not 0
+if a stream could not be sent. Gaps and parted histories are notes: sending goes on.
 
 With --json, the report at the end counts what this command has sent. gaps and parted are
 as in aof info. --stop reports the records that retention no longer keeps:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofclient"
+	senders "github.com/aof2/aof/internal/sent"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/wire"
 	"github.com/aof2/aof/object"
@@ -236,6 +237,10 @@ func (s *sender) explain(err error) error {
 	case answered && answer.Status == http.StatusNotFound && answer.Kind == "invalid": // it lacks the routes
 		return &failure{code: exitUnavailable, what: s.url + ": " + answer.Detail,
 			do: "if the URL is wrong instead, such as by a path at its end: `aof send --stop " + s.url + "`"}
+	case errors.Is(err, senders.ErrNotInBucket):
+		_, why, _ := strings.Cut(err.Error(), senders.ErrNotInBucket.Error())
+		what := s.url + " has the records, and its bucket does not" + why
+		return &failure{code: exitUnavailable, what: what, do: "`aof info` at the server says more about its bucket"}
 	case isItself(err):
 		do := "name another server. If `aof info` still lists this one, run `aof send --stop " + s.url + "`"
 		return &failure{code: exitUsage, what: strings.TrimPrefix(plain(err), "invalid: "), do: do}

@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofclient"
+	senders "github.com/aof2/aof/internal/sent"
 )
 
 // shop is a centre that is served, and a till that has a token for it.
@@ -146,6 +148,22 @@ func TestRecordsAreKeptForAServerThatWasNeverReached(t *testing.T) {
 	s.wantText(s.ok("send", "--stop", wrong), "3 records are not there")
 	if n := trimmed(); n != 2 {
 		t.Errorf("after --stop, %d records were trimmed", n)
+	}
+}
+
+func TestAServerWithoutItsBucketIsNotCalledUnreachable(t *testing.T) {
+	s := &sender{url: "https://centre", far: &app{}}
+	f := classify(s.explain(fmt.Errorf("%w: %w: no route", aof.ErrUnavailable, senders.ErrNotInBucket)))
+	if f.code != exitUnavailable || f.what != "https://centre has the records, and its bucket does not: no route" {
+		t.Errorf("got %+v", f)
+	}
+}
+
+// The specifier %d needs systemd 251, and an older one refuses the whole unit. LoadCredential needs only 247.
+func TestTheUnitForSendNamesItsTokenAsOlderVersionsOfSystemdDo(t *testing.T) {
+	unit, err := os.ReadFile("../ops/systemd/aof-send.service")
+	if err != nil || !strings.Contains(string(unit), "--token-file ${CREDENTIALS_DIRECTORY}/token\n") {
+		t.Errorf("%v, and the unit is:\n%s", err, unit)
 	}
 }
 

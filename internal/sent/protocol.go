@@ -8,6 +8,7 @@ package sent
 import (
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -22,6 +23,9 @@ const TypeLoad = "application/vnd.aof.load"
 
 // MostVia is how many stores a Piece names in Via.
 const MostVia = 64
+
+// ErrNotInBucket is part of a sender's error for a Standing with a Why.
+var ErrNotInBucket = errors.New("the server has the records, and its bucket does not")
 
 // ID is a Position.Store or a Cursor.Stream. JSON has it as 16 hexadecimal digits.
 type ID uint64
