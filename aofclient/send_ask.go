@@ -232,6 +232,9 @@ func (s *sender) resolve(ctx context.Context, l listed, k *sent.Known) error {
 	switch {
 	case k.Refused != "":
 		st.refused = &AnswerError{Status: http.StatusForbidden, Kind: "forbidden", Detail: k.Refused}
+	case st.fork && len(k.Branches) >= sent.MostBranches:
+		st.refused = fmt.Errorf("%w: the server has %d histories of it, from copies of this store, and takes no more; "+
+			"give each copy a prefix of its own", aof.ErrInvalid, len(k.Branches))
 	case st.fork && !k.Creates:
 		detail := fmt.Sprintf("the server has other records after record %d, from another copy of this store; "+
 			"a stream of their own needs the right \"create\" for stream %q", common.Seq, s.o.Prefix+st.name)

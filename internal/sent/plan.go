@@ -13,10 +13,11 @@ import (
 
 // This file decides what becomes of a Load. It has no I/O and no lock.
 
-const (
-	mostGaps     = 8   // that a branch keeps
-	mostBranches = 100 // of one stream
-)
+// mostGaps is how many gaps a branch keeps.
+const mostGaps = 8
+
+// MostBranches is how many histories of one stream a server takes.
+const MostBranches = 100
 
 // behindf is the refusal of a load that does not follow what the server has.
 func behindf(format string, args ...any) error {
@@ -117,8 +118,8 @@ func (e *entry) branchFor(p *Piece, now time.Time) (*history, error) {
 		return &history{}, nil
 	case !p.Fork || !first && e.lives[p.After.Life].Last.Seq < p.After.Seq:
 		return nil, behindf("the server's records for %q do not end with record %d", p.Name, p.After.Seq)
-	case len(e.branches) >= mostBranches:
-		return nil, invalidf("the server has %d histories of the stream for %q, and takes no more", mostBranches, p.Name)
+	case len(e.branches) >= MostBranches:
+		return nil, invalidf("the server has %d histories of the stream for %q, and takes no more", MostBranches, p.Name)
 	}
 	suffix := fmt.Sprintf("@%08x", p.Spans[0].Last.Life)
 	if slices.ContainsFunc(e.branches, func(b *history) bool { return b.Suffix == suffix }) {

@@ -11,6 +11,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofclient"
 	"github.com/aof2/aof/aoftest"
+	"github.com/aof2/aof/internal/sent"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
 )
@@ -150,5 +151,19 @@ func TestAStreamThatIsMadeAgainWithAsManyRecordsIsNoted(t *testing.T) {
 		pass(5 * time.Second)
 		centre.has("a", "1 2")
 		equal(t, "kept", till.noted().Kept, 0)
+	})
+}
+
+func TestOneHistoryTooManyStopsOnlyItsStream(t *testing.T) {
+	between(t, func(t *testing.T, till, centre *node) {
+		till.stream("a")
+		for range sent.MostBranches {
+			other := till.clone()
+			other.add("a", "1").send(centre)
+			check(t, other.store.Close())
+		}
+		_, err := till.add("a", "x").add("b", "b").trySend(centre, aofclient.SendOptions{})
+		kit.ExpectSays(t, "send", err, aof.ErrInvalid, "prefix")
+		centre.has("b", "b")
 	})
 }
