@@ -235,8 +235,8 @@ func (s *sender) explain(err error) error {
 		}
 		return &failure{code: exitIO, what: what, do: "make room at the server, and trim nothing here" + runAgain}
 	case answered && answer.Status == http.StatusNotFound && answer.Kind == "invalid": // it lacks the routes
-		return &failure{code: exitUnavailable, what: s.url + ": " + answer.Detail,
-			do: "if the URL is wrong instead, such as by a path at its end: `aof send --stop " + s.url + "`"}
+		do := "if the URL is wrong instead, such as by a path at its end: `aof send --stop " + s.url + "`"
+		return &failure{code: exitUnavailable, what: s.url + ": " + answer.Detail, do: do}
 	case errors.Is(err, senders.ErrNotInBucket):
 		_, why, _ := strings.Cut(err.Error(), senders.ErrNotInBucket.Error())
 		what := s.url + " has the records, and its bucket does not" + why
