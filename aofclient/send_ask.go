@@ -33,6 +33,8 @@ type outgoing struct {
 	branch sent.Branch // that ends with at, unless fork is set
 	safe   sent.Mark   // the last record that counts as sent
 
+	inherited []sent.Range // the gaps before the place where this history has parted
+
 	loaded sent.Mark // the last record that is in a load, or at
 	load   *shipment // that has its newest piece
 	piece  int       // the index of that piece
@@ -228,6 +230,8 @@ func (s *sender) resolve(ctx context.Context, l listed, k *sent.Known) error {
 	st.at, st.fork, st.branch = common, len(k.Branches) > 0 && (branch == nil || common != at), sent.Branch{}
 	if !st.fork && branch != nil {
 		s.follows(ctx, st, branch)
+	} else if st.fork && len(k.Branches) == 1 { // of several, it is not known which one this history leaves
+		s.inherits(ctx, st, k.Branches[0].Gaps)
 	}
 	switch {
 	case k.Refused != "":

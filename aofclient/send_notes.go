@@ -42,6 +42,18 @@ func (s *sender) follows(ctx context.Context, st *outgoing, b *sent.Branch) {
 	st.branch = *b
 }
 
+// inherits tells of those gaps of another history that lie before the parting. The server lacks these records of this
+// history too, and does not take them any more.
+func (s *sender) inherits(ctx context.Context, st *outgoing, gaps []sent.Range) {
+	st.inherited = nil
+	for _, g := range gaps {
+		if g.Last = min(g.Last, st.at.Seq); g.First <= g.Last {
+			st.inherited = append(st.inherited, g)
+		}
+	}
+	s.follows(ctx, st, &sent.Branch{Gaps: st.inherited})
+}
+
 // stop stops a stream before a record, and lists it among the stopped streams of this round.
 func (s *sender) stop(ctx context.Context, st *outgoing, next aof.Seq, why error) {
 	if st.listed && st.stop <= next {
@@ -252,7 +264,7 @@ func (n *notes) of(st *outgoing) aof.SentStream {
 	if st.branch.Suffix != "" {
 		one.Into, one.Parted = st.branch.Target(n.prefix+st.name), st.branch.After
 	}
-	for _, g := range st.branch.Gaps {
+	for _, g := range slices.Concat(st.inherited, st.branch.Gaps) {
 		one.Gaps = append(one.Gaps, aof.SentGap{First: g.First, Last: g.Last})
 	}
 	return one

@@ -105,6 +105,8 @@ func TestACopyThatEndsInAGapGoesOn(t *testing.T) {
 		p := other.add("a", "x").add("b", "b").send(centre)
 		centre.has("*", "1 5 x b")
 		equal(t, "parted after", p.Parted[0].After, 3)
+		equal(t, "gaps", p.Gaps, []aofclient.SendGap{{Stream: "a", First: 2, Last: 3}})
+		equal(t, "noted", other.noted().Gaps, []aof.SentGap{{First: 2, Last: 3}})
 	})
 }
 
