@@ -19,6 +19,11 @@ type Commit struct {
 	If     []Condition // all have to hold
 	Append []Part      // at least one; a stream may have several
 	Ack    Ack         // only for Store.Commit
+
+	// Groups is for a program that passes on the commits of another store, many in one. It has their numbers of records,
+	// in their order; each record beyond them is a group of its own. Record.Commit then describes the record's group.
+	// Without Groups, all records are one. Only a Store takes Groups.
+	Groups []int
 }
 
 // Part is the records of a Commit for one stream. If the stream does not exist, the commit creates it.
@@ -147,28 +152,65 @@ func newCommitting(o *Options, c *Commit) (*committing, error) {
 	for _, p := range c.Append {
 		records += len(p.Records)
 	}
-	index, length := 0, int64(0)
+	groups, err := newGrouping(c.Groups, records)
+	if err != nil {
+		return nil, err
+	}
+	length := int64(0)
 	for i, p := range c.Append {
 		b, err := (&Batch{Records: p.Records}).journal()
 		if err = cmp.Or(checkStream(p.Stream, p.Options), err, o.checkBatch(&b)); err != nil {
 			return nil, fmt.Errorf("%w (part %d of the commit)", err, i+1)
 		}
-		if records > 1 {
-			markCommit(&b, index, records)
-		}
-		m.Parts[i].Batch, index, length = b, index+len(p.Records), length+b.Length()
+		groups.mark(&b)
+		m.Parts[i].Batch, length = b, length+b.Length()
 		if length > o.MaxBatch {
 			return nil, fmt.Errorf("%w: the commit's %d records take more than MaxBatch, which is %d bytes",
 				ErrTooLarge, records, o.MaxBatch)
 		}
 	}
-	var err error
 	m.conditions, err = newConditions(c.If)
 	return m, err
 }
 
-// markCommit makes each record of a batch say where it stands in its commit. index is that of the first record.
-func markCommit(b *journal.Batch, index, records int) {
+// grouping gives the records of a commit their CommitRefs, one after another.
+type grouping struct {
+	sizes []int // of the next record's group, and of those after it
+	index int   // of the next record in its group
+}
+
+func newGrouping(sizes []int, records int) (grouping, error) {
+	if len(sizes) == 0 {
+		return grouping{sizes: []int{records}}, nil
+	}
+	for i, n := range sizes {
+		if records -= n; n < 1 || records < 0 {
+			return grouping{}, invalidf("group %d of the commit cannot have %d records", i+1, n)
+		}
+	}
+	return grouping{sizes: sizes}, nil
+}
+
+// mark adds the attribute of a commit to the records of the next batch. A group of one record has none.
+func (g *grouping) mark(b *journal.Batch) {
+	var all []byte
+	for i := 0; i < len(b.Records) && len(g.sizes) > 0; i++ {
+		if size := g.sizes[0]; size > 1 {
+			if all == nil {
+				all = roomForMarks(b)
+			}
+			from := len(all)
+			all = append(segment.AppendCommit(all, g.index, size), b.Attrs[i]...)
+			b.Attrs[i] = all[from:]
+		}
+		if g.index++; g.index == g.sizes[0] {
+			g.sizes, g.index = g.sizes[1:], 0
+		}
+	}
+}
+
+// roomForMarks gives a batch its Attrs, and returns memory for all of them with their marks.
+func roomForMarks(b *journal.Batch) []byte {
 	if b.Attrs == nil {
 		b.Attrs = make([][]byte, len(b.Records))
 	}
@@ -176,12 +218,7 @@ func markCommit(b *journal.Batch, index, records int) {
 	for _, own := range b.Attrs {
 		size += len(own)
 	}
-	all := make([]byte, 0, size)
-	for i, own := range b.Attrs {
-		from := len(all)
-		all = append(segment.AppendCommit(all, index+i, records), own...)
-		b.Attrs[i] = all[from:]
-	}
+	return make([]byte, 0, size)
 }
 
 // bind chooses the life of the store that accepts the commit.

@@ -9,6 +9,7 @@ import (
 	"hash"
 	"io"
 	"slices"
+	"strconv"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys"
@@ -185,6 +186,7 @@ func (k *keeping) read(ctx context.Context, see func(*StreamRecord) error, damag
 	for _, s := range r.due {
 		s.next = max(s.next, Seq(k.parting.Start(s.ordinal)))
 	}
+	var request CommitRef // of a sender
 	for {
 		var corrupt *CorruptError
 		switch rec, err := r.Next(ctx); {
@@ -197,10 +199,22 @@ func (k *keeping) read(ctx context.Context, see func(*StreamRecord) error, damag
 		case err != nil:
 			return err
 		default:
+			joinRequest(&request, &rec)
 			if err := see(&rec); err != nil {
 				return err
 			}
 		}
+	}
+}
+
+// joinRequest makes the records of a sender's request one commit with their cursors. The first cursor says how many
+// records the request has. last is the request that was met last.
+func joinRequest(last *CommitRef, r *StreamRecord) {
+	if n, _ := strconv.Atoi(r.Header("records")); r.Stream == SendersStream && n > 0 {
+		*last = CommitRef{Place: r.Place, Records: n}
+	}
+	if r.Place < last.Place+uint64(last.Records) {
+		r.Commit = CommitRef{Place: last.Place, Index: int(r.Place - last.Place), Records: last.Records}
 	}
 }
 

@@ -3,6 +3,7 @@ package aofclient
 import (
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/aof2/aof"
@@ -106,6 +107,7 @@ type shipment struct {
 	items   []byte
 	size    int // at the server, at most
 	units   int
+	alone   int // records since the last commit
 	records uint64
 	bytes   uint64
 	last    *outgoing // the stream of the last record
@@ -168,6 +170,11 @@ func (l *shipment) add(unit []taken, size int, prefix string) {
 		l.Parts[len(l.Parts)-1]++
 		l.items = wire.AppendItemEntry(l.items, &t.entry)
 		l.records, l.bytes, l.newest = l.records+1, l.bytes+uint64(len(t.entry.Data)), t.time
+	}
+	if len(unit) == 1 {
+		l.alone++
+	} else {
+		l.Groups, l.alone = append(append(l.Groups, slices.Repeat([]int{1}, l.alone)...), len(unit)), 0
 	}
 	l.size, l.units = l.size+size, l.units+1
 }

@@ -116,8 +116,7 @@ func appendBroken(
 	ctx context.Context, broken []brokenCommit, v *aof.View, s placeSpan, bucket bool,
 ) ([]brokenCommit, error) {
 	after := aof.Position{Store: v.End().Store, Place: s.after}
-	all := []string{"*", aof.SendersStream} // the cursors of senders are parts of commits too
-	r, err := v.StoreReader(ctx, aof.StoreReaderOptions{Names: all, After: after, KeepGoing: true, LocalOnly: !bucket})
+	r, err := v.StoreReader(ctx, aof.StoreReaderOptions{After: after, KeepGoing: true, LocalOnly: !bucket})
 	if err != nil {
 		return broken, err
 	}

@@ -19,9 +19,6 @@ func TestVerifyNamesTheCommitOfADamagedRecord(t *testing.T) {
 			return aof.Part{Stream: stream, Records: []aof.Entry{{Data: []byte(transfer + text)}}}
 		}
 		parts := []aof.Part{part("from", " debit"), part("to", " credit"), part("from", " fee")}
-		if transfer == "third" { // it follows the damage, and is whole only with the stream that readers pass over
-			parts[0].Stream = aof.SendersStream
-		}
 		if _, err := s.Commit(t.Context(), &aof.Commit{Append: parts}); err != nil {
 			t.Fatal(err)
 		}

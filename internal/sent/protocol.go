@@ -151,6 +151,8 @@ type Load struct {
 	Streams []Piece `json:"streams"`
 	// Parts has two numbers for each row of records of one stream: the index in Streams, and how many records.
 	Parts []int `json:"parts,omitempty"`
+	// Groups has the number of records of each commit of the sender, and 1 for each other record before the last commit.
+	Groups []int `json:"groups,omitempty"`
 }
 
 // Piece is the share of one stream in a Load.

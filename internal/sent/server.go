@@ -221,7 +221,7 @@ func (s *Server) take(
 	r.count(s.rows[r.key()], records, now)
 	room, done := from.Room(ctx)
 	defer done()
-	if err := s.write(room, s.store, append(items, &item{Sender: r}), l.parts(names, records)); err != nil {
+	if err := s.write(room, s.store, append(items, &item{Sender: r}), l.parts(names, records), l.Groups); err != nil {
 		return nil, nil, err
 	}
 	a := s.standing()

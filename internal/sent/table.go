@@ -13,6 +13,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/aof2/aof"
@@ -227,7 +228,7 @@ func appendItems(items []*item, key string, branches []*history, lives []Span) [
 
 // write accepts one commit with the items and the parts, and adds the items to the table. The items come first, so that
 // a reader of all streams sees the commit's last record. ErrMismatch: Stream has a record that the table lacks.
-func (t *Table) write(ctx context.Context, store *aof.Store, items []*item, parts []aof.Part) error {
+func (t *Table) write(ctx context.Context, store *aof.Store, items []*item, parts []aof.Part, groups []int) error {
 	own := aof.Part{Stream: Stream, Records: make([]aof.Entry, len(items))}
 	for i, it := range items {
 		data, err := json.Marshal(it)
@@ -236,10 +237,16 @@ func (t *Table) write(ctx context.Context, store *aof.Store, items []*item, part
 		}
 		own.Records[i] = aof.Entry{Type: itemType, Data: data}
 	}
+	records := len(items)
+	for _, p := range parts {
+		records += len(p.Records)
+	}
+	own.Records[0].Headers = []aof.Header{{Name: "records", Value: strconv.Itoa(records)}} // a takeover's copy reads it
 	done, err := store.Commit(ctx, &aof.Commit{
 		If:     []aof.Condition{{Stream: Stream, After: t.at}},
 		Append: append([]aof.Part{own}, parts...),
 		Ack:    aof.AckAccepted,
+		Groups: append(slices.Repeat([]int{1}, len(items)), groups...), // readers see the commits of the sender
 	})
 	if err != nil {
 		return err

@@ -213,6 +213,8 @@ func TestBadCommitsAreRefusedWithTheirCause(t *testing.T) {
 		{both(on{After: at}, on{Next: 2}, on{After: other}), aof.ErrInvalid, "cannot both hold"},
 		{both(on{Absent: true}, on{After: kit.Stream(t, s, "a").Begin()}), aof.ErrInvalid, "cannot both hold"},
 		{&aof.Commit{Append: one, Ack: aof.AckBucket}, aof.ErrInvalid, "needs a bucket"},
+		{&aof.Commit{Append: one, Groups: []int{1, 1}}, aof.ErrInvalid, "group 2"},
+		{&aof.Commit{Append: one, Groups: []int{0}}, aof.ErrInvalid, "group 1"},
 		{&aof.Commit{Append: one, Ack: 9}, aof.ErrInvalid, "level 9"},
 	} {
 		_, err := s.Commit(kit.Ctx, row.c)

@@ -111,15 +111,35 @@ func TestAViewIsSent(t *testing.T) {
 	})
 }
 
-// commits returns the words of a node's records, with a bar between two commits.
-func (n *node) commits() string {
+// requests returns the words of a node's records, with a bar behind each request. A request begins with its cursors.
+func (n *node) requests() string {
 	var text strings.Builder
-	for _, rec := range n.records() {
-		if text.Write(rec.Data[:2]); rec.Commit.Index == rec.Commit.Records-1 {
+	o := aof.StoreReaderOptions{Names: []string{"*", aof.SendersStream}, ToNewest: true}
+	for rec, err := range n.store.Read(kit.Ctx, o) {
+		if check(n.t, err); rec.Stream != aof.SendersStream {
+			text.Write(rec.Data[:2])
+		} else if !strings.HasSuffix(text.String(), "|") {
 			text.WriteString("|")
 		}
 	}
-	return text.String()
+	return strings.TrimPrefix(text.String(), "|") + "|"
+}
+
+// A reader at the server finds the records of one sale as a reader at the till does, however they have travelled.
+func TestTheServerShowsTheCommitsOfItsSender(t *testing.T) {
+	between(t, func(t *testing.T, till, centre *node) {
+		till.add("a", "alone")
+		till.commit("a", "1", "kept", "k", "b", "2")
+		till.add("b", "alone").commit("a", "1", "a", "2", "b", "3")
+		till.add("a", "alone")
+		_, err := till.trySend(centre, aofclient.SendOptions{Names: []string{"a", "b"}})
+		check(t, err)
+		var got []string
+		for _, rec := range centre.records() {
+			got = append(got, fmt.Sprintf("%d/%d", rec.Commit.Index, rec.Commit.Records))
+		}
+		equal(t, "commits", strings.Join(got, " "), "0/0 0/2 1/2 0/0 0/3 1/3 2/3 0/0")
+	})
 }
 
 func TestCommitsArriveWhole(t *testing.T) {
@@ -131,7 +151,7 @@ func TestCommitsArriveWhole(t *testing.T) {
 		}
 		_, err := till.trySend(centre, aofclient.SendOptions{Names: []string{"a", "b"}})
 		check(t, err)
-		got := centre.commits()
+		got := centre.requests()
 		equal(t, "records", strings.ReplaceAll(got, "|", ""), strings.Repeat("a1b1a2b2", 12))
 		if strings.Count(got, "|") < 4 || strings.Contains(got, "1|") {
 			t.Errorf("the requests were %s", got)
@@ -148,7 +168,7 @@ func TestARequestEndsBetweenBatches(t *testing.T) {
 			pass(time.Second)
 		}
 		till.send(centre)
-		equal(t, "commits", centre.commits(), "1.1.2.2.|3.3.|")
+		equal(t, "commits", centre.requests(), "1.1.2.2.|3.3.|")
 	})
 }
 
