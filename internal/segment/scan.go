@@ -78,6 +78,9 @@ func (s *Scan) Err() error { return s.err }
 // CheckFrame verifies the records of the current frame. It returns nil if all verify, and else the frame as a hole.
 func (s *Scan) CheckFrame() (*Hole, error) {
 	err := s.Check()
+	if err == nil {
+		return nil, nil // before bad, which lives on the heap
+	}
 	var bad *RecordsError
 	if !errors.As(err, &bad) {
 		return nil, err
