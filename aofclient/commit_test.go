@@ -107,6 +107,15 @@ func TestACommitWhoseAnswerIsLostIsNeitherDoubledNorRefused(t *testing.T) {
 	equal(t, done.Parts[0].First, 6)
 }
 
+// The route has no such key, so the server would take the records as one group.
+func TestACommitWithGroupsIsRefused(t *testing.T) {
+	commit := commitTo(nil, "a", "b")
+	commit.Groups = []int{1, 1}
+	if _, err := serve(t).client(nil).Commit(t.Context(), commit); !errors.Is(err, aof.ErrInvalid) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestACommitThatMayNotBeDurableHasItsReceipt(t *testing.T) {
 	disk := aoftest.NewDisk(t)
 	s := serveOn(t, disk, nil)

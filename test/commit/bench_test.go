@@ -66,13 +66,23 @@ func BenchmarkThreeStreamsBesideOne(b *testing.B) {
 
 // One store has a million commits of two parts, the other the same records as two million batches.
 func BenchmarkOpenBehindAMillionCommits(b *testing.B) {
+	for _, streams := range []int{2, 10_000} {
+		b.Run(fmt.Sprint(streams, " streams"), func(b *testing.B) { openBehindCommits(b, streams) })
+	}
+}
+
+func openBehindCommits(b *testing.B, streams int) {
 	filled := func(write func(*aof.Store, ...aof.Part) error) func() time.Duration {
 		dir := b.TempDir()
 		s := open(b, dir)
-		commit(b, s, part("a", "0"), part("b", "0"))
+		kit.InParallel(streams, func(i int) { kit.Create(b, s, kit.StreamName(i)) })
 		for n := range 1_000_000 {
+			if n == 900_000 { // opening reads the open file, so both get as many records there
+				kit.Expect(b, "seal", s.Seal(kit.Ctx), nil)
+			}
 			text := fmt.Sprintf("%0100d", n)
-			kit.Expect(b, "write", write(s, part("a", text), part("b", text)), nil)
+			from, to := kit.StreamName(2*n%streams), kit.StreamName((2*n+1)%streams)
+			kit.Expect(b, "write", write(s, part(from, text), part(to, text)), nil)
 		}
 		kit.Expect(b, "close", s.Close(), nil)
 		return func() time.Duration {
