@@ -282,7 +282,7 @@ func TestATakeoverTakesBackRecordsAndCursorsTogether(t *testing.T) {
 		bucket, o := kit.WithBucket()
 		o.Lease, o.UploadEvery = 15*time.Second, 0
 		till, one := newNode(t, nil), newNode(t, o)
-		two := &node{t: t, disk: aoftest.NewDisk(t), allow: aofhttp.Everybody}
+		two := &node{t: t, disk: aoftest.NewDisk(t)}
 		var err error
 		two.store, err = aof.OpenOrFollow(t.Context(), two.disk.Path(), two.disk.Options(o))
 		check(t, err)

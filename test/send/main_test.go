@@ -34,8 +34,8 @@ type node struct {
 	disk  *aoftest.Disk
 	o     *aof.Options
 	store *aof.Store
-	allow func(*http.Request) (aofhttp.Caller, error)
 
+	token        atomic.Pointer[aofhttp.Token] // of all callers; nil lets everybody do everything
 	handler      atomic.Pointer[aofhttp.Handler]
 	line         atomic.Pointer[line] // stands between the node and its clients
 	loads, bytes atomic.Int64         // requests with records, and the bytes of all requests
@@ -54,7 +54,7 @@ func newNode(t *testing.T, o *aof.Options) *node {
 	if o == nil {
 		o = options()
 	}
-	return (&node{t: t, o: o, allow: aofhttp.Everybody}).on(aoftest.NewDisk(t))
+	return (&node{t: t, o: o}).on(aoftest.NewDisk(t))
 }
 
 // on gives the node the store of a disk.
@@ -65,7 +65,7 @@ func (n *node) on(disk *aoftest.Disk) *node {
 }
 
 func (n *node) serve(o aofhttp.Options) {
-	o.Allow = func(r *http.Request) (aofhttp.Caller, error) { return n.allow(r) }
+	o.Allow = n.allow
 	h, err := aofhttp.New(n.store, o)
 	check(n.t, err)
 	n.handler.Store(h)
@@ -84,7 +84,11 @@ func (n *node) image() *aoftest.Disk {
 }
 
 // clone returns another machine that was made from an image of this one.
-func (n *node) clone() *node { return (&node{t: n.t, o: n.o, allow: n.allow}).on(n.image()) }
+func (n *node) clone() *node {
+	c := &node{t: n.t, o: n.o}
+	c.token.Store(n.token.Load())
+	return c.on(n.image())
+}
 
 func (n *node) setLine(l line) {
 	if n.line.Store(&l); l == nil {
@@ -100,16 +104,22 @@ func (n *node) grant(grants ...string) {
 		check(n.t, err)
 		token.Allow = append(token.Allow, g)
 	}
-	n.allow = func(*http.Request) (aofhttp.Caller, error) {
-		return aofhttp.Caller{Name: token.Name, May: func(right aofhttp.Right, stream string) bool {
-			for _, g := range token.Allow {
-				if g.Covers(right, stream) {
-					return true
-				}
-			}
-			return false
-		}}, nil
+	n.token.Store(&token)
+}
+
+func (n *node) allow(r *http.Request) (aofhttp.Caller, error) {
+	token := n.token.Load()
+	if token == nil {
+		return aofhttp.Everybody(r)
 	}
+	return aofhttp.Caller{Name: token.Name, May: func(right aofhttp.Right, stream string) bool {
+		for _, g := range token.Allow {
+			if g.Covers(right, stream) {
+				return true
+			}
+		}
+		return false
+	}}, nil
 }
 
 // RoundTrip implements http.RoundTripper.
