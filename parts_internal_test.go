@@ -20,6 +20,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/metric"
 	"github.com/aof2/aof/internal/tier/cold"
@@ -205,6 +206,52 @@ func TestAStoreReaderBeginsBetweenTwoRounds(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
+}
+
+// A new stream is listed from the moment in which its first record is durable, and not before. That moment comes before
+// the end of the round.
+func TestAStreamIsListedOnceItsFirstRecordIsDurable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		must := func(_ any, err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		disk := memfs.New(1)
+		s, err := Open(t.Context(), "", &Options{FS: disk})
+		must(s, err)
+		defer func() { _ = s.Close() }()
+		listed := func() bool { _, ok := maps.Collect(s.Streams())["new"]; return ok }
+		one := &Batch{Records: []Entry{{}}, Ack: AckAccepted}
+		old, err := s.CreateStream(t.Context(), "old", nil)
+		must(old, err)
+
+		// While the sync of this append is held, the new stream and the trim gather in one round.
+		held, release := context.WithCancel(t.Context())
+		defer release()
+		disk.SetHook(func(op *memfs.Op) error {
+			if op.Kind == memfs.OpSync {
+				<-held.Done()
+			}
+			return nil
+		})
+		must(old.AppendBatch(t.Context(), one))
+		synctest.Wait()
+		must(s.BeginStream(t.Context(), "new", nil, one))
+		var whenDurable bool
+		trim, err := s.decide(t.Context(), func(*catalog.Catalog) (catalog.Decision, error) {
+			return catalog.Trimmed{Ordinal: old.lane.Ordinal, First: 2}, nil
+		}, ledger.Hooks{Durable: func() { whenDurable = listed() }})
+		must(trim, err)
+
+		before := listed()
+		release()
+		must(trim, s.settled(t.Context(), trim))
+		if before || !whenDurable {
+			t.Errorf("listed before the sync: %v; when the record is durable: %v", before, whenDurable)
+		}
+	})
 }
 
 // However far Close has got, who meets a part of the store that is closed is told that the store is.
