@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestNamesOfRotatedFiles(t *testing.T) {
@@ -63,9 +62,10 @@ func TestFilesAreCountedUpwards(t *testing.T) {
 
 func TestRotatedFilesAreInOrder(t *testing.T) {
 	l := newLog(t)
+	once := l.now // all files get this time, so that only their names tell the order
 	for _, name := range []string{"web.log.10", "web.log.2.gz", "web.log.1", "web.log-20261220", "web.log-20261221.gz", "web.1.log", "web.log.old", "web-7.log", "web.log.gz", "web.log.d", "weblog.1"} {
 		l.put(filepath.Join(filepath.Dir(l.path), name), "")
-		l.must(os.Chtimes(filepath.Join(filepath.Dir(l.path), name), l.now.Truncate(time.Hour), l.now.Truncate(time.Hour))) // as if all had happened at once
+		l.must(os.Chtimes(filepath.Join(filepath.Dir(l.path), name), once, once))
 	}
 	found, _, err := list(l.path, nil)
 	l.must(err)
