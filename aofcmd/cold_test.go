@@ -57,7 +57,9 @@ func frozen(t *testing.T) (c *cli, bucket string) {
 				}
 			}
 		}
-		return errors.Join(s.Upload(ctx), s.Close())
+		// The last record of trickle may have begun a file. With one more, every pack has records of orders.
+		_, err = streams[0].Append(ctx, []byte(warmRecord("orders", int(streams[0].Bounds().Next))))
+		return errors.Join(err, s.Upload(ctx), s.Close())
 	})
 	if err == nil {
 		err = os.WriteFile(filepath.Join(c.dir, settings.FileName), fmt.Appendf(nil, "cold = %q\n", fileURL(bucket)), 0o600)
