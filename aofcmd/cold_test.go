@@ -56,6 +56,11 @@ func frozen(t *testing.T) (c *cli, bucket string) {
 					}
 				}
 			}
+			if n%100 == 0 { // appends that ran far ahead of the store would leave enough packs for a merge
+				if err := s.Upload(ctx); err != nil {
+					return err
+				}
+			}
 		}
 		// The last record of trickle may have begun a file. With one more, every pack has records of orders.
 		_, err = streams[0].Append(ctx, []byte(warmRecord("orders", int(streams[0].Bounds().Next))))
