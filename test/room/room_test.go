@@ -27,7 +27,8 @@ func taken(t *testing.T, disk fsys.FS) (total int64) {
 	return total
 }
 
-// A store takes room as it grows: 1 MiB with its first records, and never more than a few times what it holds.
+// A store takes room as it grows: 1 MiB with its first records. Later it has what was appended, the open file and two
+// files that stand ready. If appends are fast, each of these three is up to four times as large as what was appended.
 func TestAStoreTakesWhatItNeeds(t *testing.T) {
 	disk := memfs.New(1)
 	s := kit.OpenOn(t, disk, aof.Options{HotOnly: true})
@@ -40,8 +41,8 @@ func TestAStoreTakesWhatItNeeds(t *testing.T) {
 		for int64(s.Stats().Bytes) < held {
 			kit.Fill(t, st, 4, 100_000)
 		}
-		if n := taken(t, disk); n > 1<<20+10*held {
-			t.Errorf("a store with %d bytes takes %d", held, n)
+		if n, appended := taken(t, disk), int64(s.Stats().Bytes); n > 1<<20+(1+3*4)*appended {
+			t.Errorf("a store with %d bytes takes %d", appended, n)
 		}
 	}
 	kit.Expect(t, "close", s.Close(), nil)
