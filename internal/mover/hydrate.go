@@ -87,7 +87,7 @@ func (w *Wish) Err() error {
 	return w.err
 }
 
-// Progress is how many bytes have come, of how many.
+// Progress is how many bytes have come, of how many. Once the wish has ended, only whole packs count.
 func (w *Wish) Progress() (done, total int64) {
 	w.hy.mu.Lock()
 	defer w.hy.mu.Unlock()
@@ -97,7 +97,7 @@ func (w *Wish) Progress() (done, total int64) {
 	done = total
 	for _, pack := range w.left {
 		done -= w.sizes[pack]
-		if h := &w.hy.mu.hydrate; h.pack == pack {
+		if h := &w.hy.mu.hydrate; h.pack == pack && !w.ended {
 			done += min(h.came, w.sizes[pack])
 		}
 	}
