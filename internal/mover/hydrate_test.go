@@ -241,3 +241,17 @@ func TestAWishWithoutRoomWakesOthersOnce(t *testing.T) {
 		}
 	}
 }
+
+// A wish ends before the hydrator lets go of the pack that failed. The bytes of that pack are discarded.
+func TestAFailedWishCountsOnlyWholePacks(t *testing.T) {
+	m := bare(&Bucket{Packs: &cold.Tier{}, Usage: NewUsage(0)})
+	wish := &Wish{hy: m.Hydrator, left: []uint64{2}, sizes: map[uint64]int64{1: 10, 2: 10}}
+	m.mu.hydrate.wishes, m.mu.hydrate.pack, m.mu.hydrate.came = []*Wish{wish}, 2, 7
+	if done, total := wish.Progress(); done != 17 || total != 20 {
+		t.Errorf("while pack 2 comes: %d of %d bytes, want 17 of 20", done, total)
+	}
+	m.refuse(2, errStill)
+	if done, total := wish.Progress(); done != 10 || total != 20 {
+		t.Errorf("after pack 2 has failed: %d of %d bytes, want 10 of 20", done, total)
+	}
+}
