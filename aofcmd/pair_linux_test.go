@@ -43,6 +43,16 @@ func (s *served) becomes(role string) {
 	s.c.t.Fatalf("the role is not %s: %s\n%s", role, answer, s.stderr.String())
 }
 
+// hang stops the process, and waits for that: on a busy machine, its threads run on for a while after the signal.
+func (s *served) hang() {
+	s.c.t.Helper()
+	s.c.must(s.cmd.Process.Signal(syscall.SIGSTOP))
+	var status syscall.WaitStatus
+	if _, err := syscall.Wait4(s.cmd.Process.Pid, &status, syscall.WUNTRACED, nil); err != nil || !status.Stopped() {
+		s.c.t.Fatalf("the server has not stopped: %v, status %#x", err, status)
+	}
+}
+
 func (s *served) answers(status int, method, path string) {
 	s.c.t.Helper()
 	if got, body, err := s.ask(method, path, ""); got != status {
@@ -87,7 +97,7 @@ func TestALeaderThatHasHungFollowsAndLeadsAgainInTheSameProcess(t *testing.T) {
 		}
 	}
 	reads("1")
-	both.must(one.cmd.Process.Signal(syscall.SIGSTOP))
+	one.hang()
 	appends := func(text string) {
 		t.Helper()
 		if r := both.pipe(text, "append", "s", "--ack", "bucket"); r.code != exitDone {
