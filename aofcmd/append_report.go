@@ -44,9 +44,13 @@ func (ap *appender) explain(failed, unsettled error) error {
 		ap.expect = doubt.next
 		stopped.do = "go on with the same input, " + refusedIfThere + ap.again(durable)
 	}
-	if len(ap.onlyHere) > 0 && (ap.serverGone || doubt != nil) {
-		stopped.do = fmt.Sprintf("ask whether its store was restored: if so, read from seq %d on, and append the "+
-			"records that it lacks. Otherwise %s", ap.done.First, stopped.do)
+	if pair := ap.lasting != nil && ap.lasting.settles; len(ap.onlyHere) > 0 && (pair || ap.serverGone || doubt != nil) {
+		ask := "ask whether its store was restored"
+		if pair {
+			ask = askTakeover
+		}
+		stopped.do = fmt.Sprintf("%s: if so, read from seq %d on, and append the records that it lacks. Otherwise %s",
+			ask, ap.done.First, stopped.do)
 	}
 	var bad *records.Error
 	if errors.As(err, &bad) {
@@ -67,6 +71,9 @@ func (ap *appender) explain(failed, unsettled error) error {
 	}
 	return stopped
 }
+
+// askTakeover begins the advice about records that only the leader of a pair is known to have.
+const askTakeover = "ask whether another machine has taken over"
 
 const refusedIfThere = "which is refused if these records are there after all: "
 

@@ -32,6 +32,7 @@ type lastingTarget struct {
 	settles bool
 	since   aof.Position // the end of a store that is known to have had all batches before the newest
 	newest  []byte       // the last record, if it shows that the others are there; else nil
+	life    uint32       // of the store that has accepted that record
 }
 
 const (

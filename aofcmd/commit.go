@@ -170,6 +170,9 @@ func commitAt(ctx context.Context, s *remote, commit *aof.Commit) (receipt aof.R
 	}
 	if commit.Ack == aof.AckBucket { // the bucket may be away for long
 		err = s.explain("", send(ctx))
+		if early := (*aof.UnsettledError)(nil); s.terms.Role != "" && errors.As(err, &early) && early.Durable {
+			return receipt, s.onlyAtLeader(receipt, early)
+		}
 	} else {
 		size := 0
 		for _, p := range commit.Append {
@@ -185,6 +188,16 @@ func commitAt(ctx context.Context, s *remote, commit *aof.Commit) (receipt aof.R
 		err = &failure{code: exitUnavailable, err: err, what: s.who() + ": " + answer.Detail, do: "nothing was appended"}
 	}
 	return receipt, err
+}
+
+// onlyAtLeader is the error of a commit that is durable at the leader of a pair, and not known to be in the bucket.
+func (s *remote) onlyAtLeader(receipt aof.Receipt, early *aof.UnsettledError) error {
+	stopped := unsettledCommit(receipt, true, early.Err)
+	stopped.do = askTakeover + ": if so, repeat the commit unless its streams have it. Otherwise " + stopped.do
+	if s.leaderLeft(early) {
+		stopped.err = noLeader(early.Err)
+	}
+	return stopped
 }
 
 // endCommit prints the report of a commit, or explains its error.
@@ -220,7 +233,7 @@ func endCommit(a *app, commit *aof.Commit, receipt aof.Receipt, began time.Time,
 }
 
 // unsettledCommit says what is known of a commit that must not be repeated blindly.
-func unsettledCommit(receipt aof.Receipt, durable bool, err error) error {
+func unsettledCommit(receipt aof.Receipt, durable bool, err error) *stoppedError {
 	const look = "look at the end of one of its streams before you repeat it: `aof cat STREAM --last 10`"
 	if len(receipt.Parts) == 0 {
 		return &stoppedError{

@@ -1,7 +1,6 @@
 package aofcmd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -70,19 +69,26 @@ func (t *farTarget) waitInBucket(ctx context.Context, first, last aof.Seq) error
 // waitInBucket also fails if the store was restored since the first batch. The bucket may have other records at these
 // seqs then. The look comes after the wait, so that it is about the store that has answered.
 func (t *lastingTarget) waitInBucket(ctx context.Context, first, last aof.Seq) error {
-	if err := t.farTarget.waitInBucket(ctx, first, last); err != nil {
-		return err
+	interrupted := t.farTarget.waitInBucket(ctx, first, last)
+	for err := interrupted; err != nil; err = t.farTarget.waitInBucket(ctx, first, last) {
+		if err = t.awaitLeader(ctx, err); err != nil {
+			return err
+		}
 	}
 	now, err := t.end(ctx)
-	if err != nil || !follow.Replaced(now, cmp.Or(t.since, t.began)) {
+	replaced := follow.Replaced(now, cmp.Or(t.since, t.began))
+	switch {
+	case err != nil, !replaced && interrupted == nil:
 		return err
+	case t.hasNewest(ctx):
+		t.since = now
+		return nil
+	case !replaced:
+		return interrupted
 	}
 	how := "the store was restored"
 	if t.terms.Role != "" {
-		if how = "another machine took over"; t.hasNewest(ctx) {
-			t.since = now
-			return nil
-		}
+		how = "another machine took over"
 	}
 	return &failure{
 		code: exitDamage, err: aof.ErrDiverged,
@@ -95,31 +101,6 @@ func (t *lastingTarget) waitInBucket(ctx context.Context, first, last aof.Seq) e
 func (t *lastingTarget) checkBucket(ctx context.Context) error {
 	t.settles = t.terms.Role != ""
 	return t.farTarget.checkBucket(ctx)
-}
-
-// appendToPair is the append of a batch that will be waited for in the bucket of a pair. A batch that gets the seq
-// which it expects shows that this leader has the batches before it. So an earlier takeover has taken none back.
-func (t *lastingTarget) appendToPair(ctx context.Context, to target, b *aof.Batch) (aof.Seq, error) {
-	before, err := to.end(ctx)
-	if err != nil {
-		return 0, err
-	}
-	first, err := to.append(ctx, b)
-	if t.newest = nil; err == nil && (b.ExpectNext != 0 || t.records == 0) {
-		t.since, t.newest = before, append([]byte{}, b.Records[len(b.Records)-1].Data...)
-	}
-	return first, err
-}
-
-// hasNewest reports whether the stream is seen to have the last record of this append, and so all before it.
-func (t *lastingTarget) hasNewest(ctx context.Context) bool {
-	if t.newest == nil {
-		return false
-	}
-	for rec, err := range t.stream.Read(ctx, aof.ReaderOptions{From: t.last, ToNewest: true}) {
-		return err == nil && bytes.Equal(rec.Data, t.newest)
-	}
-	return false
 }
 
 // bucketAhead is how many batches an append may be ahead of the bucket.

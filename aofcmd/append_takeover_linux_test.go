@@ -1,0 +1,139 @@
+package aofcmd
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/aof2/aof/internal/wire"
+)
+
+// waitGate stands before the machines of a pair, and holds the waits for the bucket. So they cause no upload.
+type waitGate struct {
+	answered bool // a first wait is told "not yet", and only the next one is held
+	arrive   sync.Once
+	arrived  chan struct{}
+	open     chan struct{}
+}
+
+func newWaitGate(answered bool) *waitGate {
+	return &waitGate{answered: answered, arrived: make(chan struct{}), open: make(chan struct{})}
+}
+
+// before returns the address at which a machine is reached through the gate.
+func (g *waitGate) before(s *served) string {
+	to, err := url.Parse(s.URL)
+	s.c.must(err)
+	proxy := &httputil.ReverseProxy{
+		Rewrite:      func(r *httputil.ProxyRequest) { r.SetURL(to) },
+		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasSuffix(r.URL.Path, "/bucket") || g.passes(w, r) {
+			proxy.ServeHTTP(w, r)
+		}
+	}))
+	s.c.t.Cleanup(server.Close)
+	return server.URL
+}
+
+// passes holds a wait until the gate opens. It reports whether the wait goes on to the machine.
+func (g *waitGate) passes(w http.ResponseWriter, r *http.Request) bool {
+	select {
+	case <-g.open:
+		return true
+	default:
+	}
+	if g.answered && r.URL.Query().Get("life") == "" {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusAccepted)
+		_, _ = io.WriteString(w, `{"in_bucket":false,"problem":{"kind":"not-yet"},"life":"of-the-first-leader"}`)
+		return false
+	}
+	g.arrive.Do(func() { close(g.arrived) })
+	select {
+	case <-g.open:
+		return true
+	case <-r.Context().Done():
+		return false
+	}
+}
+
+// waiting starts a verb with --ack bucket behind a gate, and returns when it waits there. end waits for its end.
+func (g *waitGate) waiting(one, two *served, input string, args ...string) (end func() result) {
+	c := &cli{t: one.c.t, server: g.before(one) + "," + g.before(two)}
+	verb := c.start(append(args, "--ack", "bucket")...)
+	_, err := io.WriteString(verb.stdin, input)
+	c.must(err)
+	c.must(verb.stdin.Close())
+	ended := make(chan struct{})
+	go func() { defer close(ended); _, _ = io.Copy(io.Discard, verb.stdout) }()
+	select {
+	case <-g.arrived:
+	case <-ended:
+		c.t.Fatalf("the verb has not waited: %+v", verb.end())
+	}
+	return func() result { <-ended; return verb.end() }
+}
+
+func TestAnAppendThatWaitsForTheBucketAsksTheNextLeader(t *testing.T) {
+	for name, row := range map[string]struct {
+		answered, killed bool
+		early            bool   // the wait goes on while no machine leads
+		other            string // appended at the next leader before the wait goes on
+		says, has        string // says is "" if the append ends with 0
+	}{
+		"handed over":       {answered: true, early: true, has: "1\n2\n"},
+		"taken back":        {answered: true, killed: true, early: true, says: "lacks record 2", has: "1\n"},
+		"before any answer": {killed: true, says: "lacks record 2", has: "1\n"},
+		"an equal record":   {answered: true, killed: true, other: "2\n", says: "may lack records", has: "1\n2\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			one, two, both, _ := newPair(t, "--upload-every", "1h")
+			gate := newWaitGate(row.answered)
+			end := gate.waiting(one, two, "2\n", "append", "s")
+			if row.killed {
+				one.kill()
+			} else {
+				one.stop()
+			}
+			if !row.early {
+				two.becomes(wire.RoleLeads)
+			}
+			if row.other != "" {
+				both.okPipe(row.other, "append", "s")
+			}
+			close(gate.open)
+			if r := end(); row.says != "" {
+				both.wantFailure(r, exitDamage, row.says)
+			} else if r.code != exitDone {
+				t.Errorf("%+v", r)
+			}
+			if got := both.ok("cat", "s"); got != row.has {
+				t.Errorf("the stream has %q instead of %q", got, row.has)
+			}
+		})
+	}
+}
+
+// The lease outlasts the test, so the other machine does not lead.
+func TestAWaitThatFindsNoLeaderWarnsOfATakeover(t *testing.T) {
+	for input, args := range map[string][]string{
+		"2\n": {"append", "s", "--lock-wait", "0"},
+		`{"append":[{"stream":"s","records":[{"data":"2"}]}]}`: {"commit", "-"},
+	} {
+		t.Run(args[0], func(t *testing.T) {
+			one, two, both, _ := newPair(t, "--upload-every", "1h", "--lease", "1h")
+			gate := newWaitGate(true)
+			end := gate.waiting(one, two, input, args...)
+			one.kill()
+			close(gate.open)
+			both.wantFailure(end(), exitUnavailable, "the leader has gone", "another machine has taken over: if so")
+		})
+	}
+}
