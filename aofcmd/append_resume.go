@@ -30,9 +30,8 @@ type lastingTarget struct {
 
 	// Of an append with --ack bucket to a pair.
 	settles bool
-	since   aof.Position // the end of a store that is known to have had all batches before the newest
-	newest  []byte       // the last record, if it shows that the others are there; else nil
-	life    uint32       // of the store that has accepted that record
+	since   aof.Position // an end of the store at which it had all batches; zero if none is known
+	life    uint32       // the last record is this append's own if this life of the store has written it
 }
 
 const (

@@ -8,10 +8,53 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/aof2/aof/internal/wire"
 )
+
+// behind returns the address of a proxy. A request goes on to the server if passes returns true.
+func (s *served) behind(passes func(http.ResponseWriter, *http.Request) bool) string {
+	to, err := url.Parse(s.URL)
+	s.c.must(err)
+	proxy := &httputil.ReverseProxy{
+		Rewrite:      func(r *httputil.ProxyRequest) { r.SetURL(to) },
+		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if passes(w, r) {
+			proxy.ServeHTTP(w, r)
+		}
+	}))
+	s.c.t.Cleanup(server.Close)
+	return server.URL
+}
+
+func isWait(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/bucket") }
+
+// isSecondRecord tells the append of record 2 from the appends that only ask for the end of the stream.
+func isSecondRecord(r *http.Request) bool { return r.URL.Query().Get("expect_next") == "2" }
+
+// closingAfter returns the address of a proxy that answers one request as a server does that is being stopped: the
+// first one for the end of the store after a request that matches. The channel is closed then.
+func (s *served) closingAfter(matches func(*http.Request) bool) (address string, refused <-chan struct{}) {
+	var seen, done atomic.Bool
+	over := make(chan struct{})
+	return s.behind(func(w http.ResponseWriter, r *http.Request) bool {
+		if matches(r) {
+			seen.Store(true)
+		}
+		if !seen.Load() || r.URL.Query().Get("last") != "0" || done.Swap(true) {
+			return true
+		}
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusServiceUnavailable)
+		_, _ = io.WriteString(w, `{"kind":"closing","status":503,"detail":"the server is being stopped"}`)
+		close(over)
+		return false
+	}), over
+}
 
 // waitGate stands before the machines of a pair, and holds the waits for the bucket. So they cause no upload.
 type waitGate struct {
@@ -27,19 +70,7 @@ func newWaitGate(answered bool) *waitGate {
 
 // before returns the address at which a machine is reached through the gate.
 func (g *waitGate) before(s *served) string {
-	to, err := url.Parse(s.URL)
-	s.c.must(err)
-	proxy := &httputil.ReverseProxy{
-		Rewrite:      func(r *httputil.ProxyRequest) { r.SetURL(to) },
-		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
-	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !strings.HasSuffix(r.URL.Path, "/bucket") || g.passes(w, r) {
-			proxy.ServeHTTP(w, r)
-		}
-	}))
-	s.c.t.Cleanup(server.Close)
-	return server.URL
+	return s.behind(func(w http.ResponseWriter, r *http.Request) bool { return !isWait(r) || g.passes(w, r) })
 }
 
 // passes holds a wait until the gate opens. It reports whether the wait goes on to the machine.
@@ -136,4 +167,63 @@ func TestAWaitThatFindsNoLeaderWarnsOfATakeover(t *testing.T) {
 			both.wantFailure(end(), exitUnavailable, "the leader has gone", "another machine has taken over: if so")
 		})
 	}
+}
+
+// After a crash, the other writer's record gets seq 2. So the second batch would get the seq that it expects.
+func TestAnAppendToAPairGoesOnOnlyBehindItsOwnRecords(t *testing.T) {
+	for name, row := range map[string]struct {
+		lease string
+		leave func(*served)
+		code  int
+		has   string
+	}{
+		"handed over": {"1h", func(s *served) { s.stop() }, exitDone, "1\n2\nother\n3\n"},
+		"taken back":  {shortLease, (*served).kill, exitDamage, "1\nother\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			one, two, both, _ := newPair(t, "--upload-every", "1h", "--lease", row.lease)
+			address, answered := one.closingAfter(isSecondRecord)
+			verb := (&cli{t: t, server: address + "," + two.URL}).start("append", "s", "--ack", "bucket")
+			_, err := io.WriteString(verb.stdin, "2\n")
+			both.must(err)
+			<-answered
+			row.leave(one)
+			two.becomes(wire.RoleLeads)
+			both.okPipe("other\n", "append", "s")
+			_, err = io.WriteString(verb.stdin, "3\n")
+			both.must(err)
+			both.must(verb.stdin.Close())
+			if r, has := verb.wait(), both.ok("cat", "s"); r.code != row.code || has != row.has {
+				t.Errorf("%+v, and the stream has %q", r, has)
+			}
+		})
+	}
+}
+
+func TestAServerThatIsStoppedRightAfterTheWaitCausesNoSecondAppend(t *testing.T) {
+	appendAt := func(t *testing.T, s *served, other string) result {
+		t.Helper()
+		address, refused := s.closingAfter(isWait)
+		r := (&cli{t: t, server: address + other}).pipe("2\n", "append", "s", "--ack", "bucket")
+		select {
+		case <-refused:
+		default:
+			t.Errorf("no request was refused: %+v", r)
+		}
+		return r
+	}
+	t.Run("pair", func(t *testing.T) {
+		one, two, _, _ := newPair(t, "--lease", "1h")
+		if r := appendAt(t, one, ","+two.URL); r.code != exitDone {
+			t.Errorf("%+v", r)
+		}
+	})
+	t.Run("alone", func(t *testing.T) {
+		c := newCLI(t)
+		r := appendAt(t, c.serve("--cold", fileURL(t.TempDir()), "--guests"), "")
+		c.wantFailure(r, exitUnavailable, "the server has gone", "do not append them again")
+		if strings.Contains(r.stderr, "nothing has happened") {
+			t.Error(r.stderr)
+		}
+	})
 }

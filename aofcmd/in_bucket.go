@@ -1,7 +1,6 @@
 package aofcmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,27 +68,29 @@ func (t *farTarget) waitInBucket(ctx context.Context, first, last aof.Seq) error
 // waitInBucket also fails if the store was restored since the first batch. The bucket may have other records at these
 // seqs then. The look comes after the wait, so that it is about the store that has answered.
 func (t *lastingTarget) waitInBucket(ctx context.Context, first, last aof.Seq) error {
-	interrupted := t.farTarget.waitInBucket(ctx, first, last)
-	for err := interrupted; err != nil; err = t.farTarget.waitInBucket(ctx, first, last) {
+	for t.settles {
+		err := t.farTarget.waitInBucket(ctx, first, last)
+		if err == nil {
+			if _, err = t.checkTakeover(ctx); err == nil {
+				return nil
+			}
+		}
 		if err = t.awaitLeader(ctx, err); err != nil {
 			return err
 		}
 	}
-	now, err := t.end(ctx)
-	replaced := follow.Replaced(now, cmp.Or(t.since, t.began))
-	switch {
-	case err != nil, !replaced && interrupted == nil:
+	if err := t.farTarget.waitInBucket(ctx, first, last); err != nil {
 		return err
-	case t.hasNewest(ctx):
-		t.since = now
-		return nil
-	case !replaced:
-		return interrupted
 	}
-	how := "the store was restored"
-	if t.terms.Role != "" {
-		how = "another machine took over"
+	now, err := t.end(ctx)
+	if err != nil || !follow.Replaced(now, t.began) {
+		return err
 	}
+	return t.mayLack("the store was restored")
+}
+
+// mayLack is the failure of an append whose records cannot be told from those that others have appended since.
+func (t *lastingTarget) mayLack(how string) error {
 	return &failure{
 		code: exitDamage, err: aof.ErrDiverged,
 		what: fmt.Sprintf("%s during this append: stream %s may lack records of the input", how, quoteName(t.stream.Name())),
@@ -119,7 +120,8 @@ func (ap *appender) awaitBucket(ctx context.Context, n int) error {
 			if early := (*aof.UnsettledError)(nil); errors.As(err, &early) {
 				err = early.Err
 			}
-			if ctx.Err() == nil && (errors.Is(err, aof.ErrClosed) || errors.Is(err, aof.ErrUnavailable)) {
+			gone := errors.Is(err, aof.ErrClosed) || errors.Is(err, aof.ErrUnavailable) || errors.Is(err, errAway)
+			if gone && ctx.Err() == nil {
 				ap.serverGone = true
 				const do = "see that it answers again"
 				return &failure{code: exitUnavailable, err: err, what: "the server has gone: " + plain(err), do: do}
