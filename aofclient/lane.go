@@ -219,7 +219,10 @@ func (f *flight) fly() {
 			Last  aof.Seq `json:"last"`
 			bucketAnswer
 		}
-		rq.take = func(res *http.Response) error { return takeJSON(rq, res, &done) }
+		rq.take = func(res *http.Response) error {
+			wire.NoteEnd(f.ctx, res.Header)
+			return takeJSON(rq, res, &done)
+		}
 		err := f.carry(rq)
 		var faster *aof.MismatchError
 		if errors.As(err, &faster) && !errors.Is(err, aof.ErrUnsettled) {

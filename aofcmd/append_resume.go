@@ -30,8 +30,7 @@ type lastingTarget struct {
 
 	// Of an append with --ack bucket to a pair.
 	settles bool
-	since   aof.Position // an end of the store at which it had all batches; zero if none is known
-	life    uint32       // the last record is this append's own if this life of the store has written it
+	since   aof.Position // the end of the store behind the last batch, as the answer to it says; else zero
 }
 
 const (

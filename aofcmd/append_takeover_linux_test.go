@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -14,47 +15,24 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// behind returns the address of a proxy. A request goes on to the server if passes returns true.
-func (s *served) behind(passes func(http.ResponseWriter, *http.Request) bool) string {
-	to, err := url.Parse(s.URL)
-	s.c.must(err)
+// forward passes a request on to the server, as a proxy does.
+func (s *served) forward(w http.ResponseWriter, r *http.Request) {
+	to, _ := url.Parse(s.URL) // the server has printed it
 	proxy := &httputil.ReverseProxy{
 		Rewrite:      func(r *httputil.ProxyRequest) { r.SetURL(to) },
 		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
 	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if passes(w, r) {
-			proxy.ServeHTTP(w, r)
-		}
-	}))
-	s.c.t.Cleanup(server.Close)
+	proxy.ServeHTTP(w, r)
+}
+
+// addressOf serves a handler until the test ends.
+func addressOf(t *testing.T, h http.HandlerFunc) string {
+	server := httptest.NewServer(h)
+	t.Cleanup(server.Close)
 	return server.URL
 }
 
 func isWait(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/bucket") }
-
-// isSecondRecord tells the append of record 2 from the appends that only ask for the end of the stream.
-func isSecondRecord(r *http.Request) bool { return r.URL.Query().Get("expect_next") == "2" }
-
-// closingAfter returns the address of a proxy that answers one request as a server does that is being stopped: the
-// first one for the end of the store after a request that matches. The channel is closed then.
-func (s *served) closingAfter(matches func(*http.Request) bool) (address string, refused <-chan struct{}) {
-	var seen, done atomic.Bool
-	over := make(chan struct{})
-	return s.behind(func(w http.ResponseWriter, r *http.Request) bool {
-		if matches(r) {
-			seen.Store(true)
-		}
-		if !seen.Load() || r.URL.Query().Get("last") != "0" || done.Swap(true) {
-			return true
-		}
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusServiceUnavailable)
-		_, _ = io.WriteString(w, `{"kind":"closing","status":503,"detail":"the server is being stopped"}`)
-		close(over)
-		return false
-	}), over
-}
 
 // waitGate stands before the machines of a pair, and holds the waits for the bucket. So they cause no upload.
 type waitGate struct {
@@ -70,7 +48,11 @@ func newWaitGate(answered bool) *waitGate {
 
 // before returns the address at which a machine is reached through the gate.
 func (g *waitGate) before(s *served) string {
-	return s.behind(func(w http.ResponseWriter, r *http.Request) bool { return !isWait(r) || g.passes(w, r) })
+	return addressOf(s.c.t, func(w http.ResponseWriter, r *http.Request) {
+		if !isWait(r) || g.passes(w, r) {
+			s.forward(w, r)
+		}
+	})
 }
 
 // passes holds a wait until the gate opens. It reports whether the wait goes on to the machine.
@@ -169,30 +151,54 @@ func TestAWaitThatFindsNoLeaderWarnsOfATakeover(t *testing.T) {
 	}
 }
 
-// After a crash, the other writer's record gets seq 2. So the second batch would get the seq that it expects.
+// The pair is behind a balancer, so its address never changes. After a crash, the other writer's record gets seq 2, and
+// the second batch would get the seq that it expects.
 func TestAnAppendToAPairGoesOnOnlyBehindItsOwnRecords(t *testing.T) {
 	for name, row := range map[string]struct {
-		lease string
-		leave func(*served)
-		code  int
-		has   string
+		lease    string
+		leave    func(*served)
+		underWay bool // the balancer holds the second batch during the takeover
+		code     int
+		has      string
 	}{
-		"handed over": {"1h", func(s *served) { s.stop() }, exitDone, "1\n2\nother\n3\n"},
-		"taken back":  {shortLease, (*served).kill, exitDamage, "1\nother\n"},
+		"handed over":    {"1h", func(s *served) { s.stop() }, false, exitDone, "1\n2\nother\n3\n"},
+		"taken back":     {shortLease, (*served).kill, false, exitDamage, "1\nother\n"},
+		"during a batch": {shortLease, (*served).kill, true, exitDamage, "1\nother\n3\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			one, two, both, _ := newPair(t, "--upload-every", "1h", "--lease", row.lease)
-			address, answered := one.closingAfter(isSecondRecord)
-			verb := (&cli{t: t, server: address + "," + two.URL}).start("append", "s", "--ack", "bucket")
-			_, err := io.WriteString(verb.stdin, "2\n")
-			both.must(err)
-			<-answered
+			answered, held := make(chan struct{}, 1), make(chan struct{}, 1)
+			turned, turn := context.WithCancel(t.Context())
+			defer turn()
+			balancer := addressOf(t, func(w http.ResponseWriter, r *http.Request) {
+				expects := r.URL.Query().Get("expect_next")
+				if expects == "3" && turned.Err() == nil {
+					held <- struct{}{}
+					<-turned.Done()
+				}
+				if turned.Err() != nil {
+					two.forward(w, r)
+				} else if one.forward(w, r); expects == "2" {
+					answered <- struct{}{}
+				}
+			})
+			verb := (&cli{t: t, server: balancer}).start("append", "s", "--ack", "bucket")
+			sends := func(line string) {
+				_, err := io.WriteString(verb.stdin, line)
+				both.must(err)
+			}
+			sends("2\n")
+			if <-answered; row.underWay {
+				sends("3\n")
+				<-held
+			}
 			row.leave(one)
 			two.becomes(wire.RoleLeads)
 			both.okPipe("other\n", "append", "s")
-			_, err = io.WriteString(verb.stdin, "3\n")
-			both.must(err)
-			both.must(verb.stdin.Close())
+			if turn(); !row.underWay {
+				sends("3\n")
+			}
+			_ = verb.stdin.Close() // the verb may have ended
 			if r, has := verb.wait(), both.ok("cat", "s"); r.code != row.code || has != row.has {
 				t.Errorf("%+v, and the stream has %q", r, has)
 			}
@@ -203,11 +209,21 @@ func TestAnAppendToAPairGoesOnOnlyBehindItsOwnRecords(t *testing.T) {
 func TestAServerThatIsStoppedRightAfterTheWaitCausesNoSecondAppend(t *testing.T) {
 	appendAt := func(t *testing.T, s *served, other string) result {
 		t.Helper()
-		address, refused := s.closingAfter(isWait)
+		var waited, refused atomic.Bool
+		address := addressOf(t, func(w http.ResponseWriter, r *http.Request) {
+			if isWait(r) {
+				waited.Store(true)
+			}
+			if !waited.Load() || r.URL.Path != "/v1/records" || refused.Swap(true) {
+				s.forward(w, r)
+				return
+			}
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusServiceUnavailable)
+			_, _ = io.WriteString(w, `{"kind":"closing","status":503,"detail":"the server is being stopped"}`)
+		})
 		r := (&cli{t: t, server: address + other}).pipe("2\n", "append", "s", "--ack", "bucket")
-		select {
-		case <-refused:
-		default:
+		if !refused.Load() {
 			t.Errorf("no request was refused: %+v", r)
 		}
 		return r

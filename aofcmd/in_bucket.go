@@ -10,7 +10,6 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
-	"github.com/aof2/aof/internal/follow"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -68,10 +67,10 @@ func (t *farTarget) waitInBucket(ctx context.Context, first, last aof.Seq) error
 // waitInBucket also fails if the store was restored since the first batch. The bucket may have other records at these
 // seqs then. The look comes after the wait, so that it is about the store that has answered.
 func (t *lastingTarget) waitInBucket(ctx context.Context, first, last aof.Seq) error {
-	for t.settles {
+	for {
 		err := t.farTarget.waitInBucket(ctx, first, last)
 		if err == nil {
-			if _, err = t.checkTakeover(ctx); err == nil {
+			if err = t.checkKept(ctx); err == nil {
 				return nil
 			}
 		}
@@ -79,14 +78,6 @@ func (t *lastingTarget) waitInBucket(ctx context.Context, first, last aof.Seq) e
 			return err
 		}
 	}
-	if err := t.farTarget.waitInBucket(ctx, first, last); err != nil {
-		return err
-	}
-	now, err := t.end(ctx)
-	if err != nil || !follow.Replaced(now, t.began) {
-		return err
-	}
-	return t.mayLack("the store was restored")
 }
 
 // mayLack is the failure of an append whose records cannot be told from those that others have appended since.

@@ -36,6 +36,9 @@ func (c *call) append() error {
 	if err := done.fromBody(c, &ask); err != nil {
 		return err
 	}
+	if c.h.store.Options().Lease > 0 && ask.ack != aof.AckAccepted {
+		c.w.Header().Set(wire.EndHeader, c.h.store.End().String())
+	}
 	if ask.ack != aof.AckBucket {
 		return c.appended(done.status, &done.Appended)
 	}
