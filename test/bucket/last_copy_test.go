@@ -143,7 +143,10 @@ func TestAHotFileWithTheLastCopyStays(t *testing.T) {
 			s, st := kit.Open(t, d, o)
 			if first := p.Runs[0].First; c.hydrates {
 				kit.Fill(t, st, 1, 10)
-				kit.Expect(t, "hydrate", st.Hydrate(kit.Ctx, aof.HydrateOptions{From: first, To: first}), aof.ErrCorrupt)
+				// The pack may have been cut again from its hot file before the hydration ends.
+				if err := st.Hydrate(kit.Ctx, aof.HydrateOptions{From: first, To: first}); err != nil || !s.Packs()[1].Local {
+					kit.Expect(t, "hydrate", err, aof.ErrCorrupt)
+				}
 			}
 			kit.FillUntil(t, st, func() bool { return s.Stats().Recycled >= 10 })
 			kit.ExpectRecords(t, st, 1, st.Bounds().Durable)
