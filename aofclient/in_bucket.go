@@ -150,6 +150,7 @@ func (w *bucketWait) poll(ctx context.Context) error {
 			_ = rest.wait(ctx, 0, nil) // the call meets the end of ctx too
 		}
 		var answer bucketAnswer
+		wire.AskEnd(ctx, query)
 		rq.url = with(route, query)
 		began := time.Now()
 		if err := w.st.c.call(ctx, rq, &answer); err != nil && p.Why != "" {

@@ -339,6 +339,7 @@ func (f *flight) request() (rq *request, counted bool) {
 	if rq.repeats = ln.st.c.o.SoleWriter; rq.repeats {
 		query.Set("repeat", "true")
 	}
+	wire.AskEnd(f.ctx, query)
 	rq.url = with(ln.st.records, query)
 	return rq, counted
 }

@@ -1,86 +1,57 @@
 package aofcmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"github.com/aof2/aof"
-	"github.com/aof2/aof/internal/follow"
 	"github.com/aof2/aof/internal/wire"
 )
 
 // This file finds out whether the records of an append with --ack bucket have outlasted a takeover.
 
-// appendToPair is the append of a batch that will be waited for in the bucket of a pair. It appends nothing if an
+// appendToPair is the append of a batch that will be waited for in the bucket of a pair. The leader refuses it if an
 // earlier batch may be lost. The seq that the batch expects does not show that: others may have filled the gap.
 func (t *lastingTarget) appendToPair(ctx context.Context, to target, b *aof.Batch) (aof.Seq, error) {
-	if err := t.checkKept(ctx); err != nil {
-		return 0, err
+	ends := &wire.Ends{IfHas: t.since}
+	first, err := to.append(wire.WithEnds(ctx, ends), b)
+	if err == nil {
+		t.since = ends.Heard
+	} else if errors.Is(err, aof.ErrDiverged) {
+		err = t.takenBack(ctx)
 	}
-	var end aof.Position
-	first, err := to.append(wire.WithEnd(ctx, &end), b)
-	if err != nil {
-		return first, err
-	}
-	// If another life has taken this batch, it may have begun after the check.
-	if lifeOf(end) != lifeOf(t.since) && t.checkKept(ctx) != nil {
-		t.unsettled = cmp.Or(t.unsettled, t.mayLack(tookOver))
-		return first, t.unsettled
-	}
-	t.since = end
-	return first, nil
+	return first, err
 }
 
-// lifeOf is the random number of the life of the store that has accepted the record before a position.
-func lifeOf(p aof.Position) uint32 { return uint32(p.Record.Epoch >> 32) }
-
-const tookOver = "another machine took over"
-
-// checkKept returns nil if the store still has the durable records of this append. If a takeover or a restore may have
-// taken one back, the error is aof.ErrDiverged.
-func (t *lastingTarget) checkKept(ctx context.Context) error {
-	if t.records == 0 {
-		return nil
-	}
-	if t.since == (aof.Position{}) {
-		now, err := t.end(ctx)
-		if err != nil || !follow.Replaced(now, t.began) {
+// waitAtPair is the wait for the bucket of a pair. It goes on at the next leader if that has the records.
+func (t *lastingTarget) waitAtPair(ctx context.Context, first, last aof.Seq) error {
+	for {
+		err := t.farTarget.waitInBucket(wire.WithEnds(ctx, &wire.Ends{IfHas: t.since}), first, last)
+		if err == nil {
+			return nil
+		}
+		if errors.Is(err, aof.ErrDiverged) {
+			return t.takenBack(ctx)
+		}
+		if err = t.awaitLeader(ctx, err); err != nil {
 			return err
 		}
-		t.unsettled = t.mayLack("the store was restored")
-		return t.unsettled
 	}
-	if err := t.readsOn(ctx); !errors.Is(err, aof.ErrDiverged) {
-		return err
-	}
-	switch next, err := t.nextAtLeader(ctx); { // a follower that is behind may have answered
-	case err != nil:
-		return err
-	case next <= t.last:
+}
+
+// takenBack is the failure of an append whose last batch the leader's history lacks.
+func (t *lastingTarget) takenBack(ctx context.Context) error {
+	if next, err := t.nextAtLeader(ctx); err == nil && next <= t.last {
 		return t.wentBack()
 	}
-	if err := t.readsOn(ctx); !errors.Is(err, aof.ErrDiverged) {
-		return err
-	}
-	t.unsettled = t.mayLack(tookOver)
+	t.unsettled = t.mayLack("another machine took over")
 	return t.unsettled
-}
-
-// readsOn begins a read of no stream behind the last batch. A store with another history refuses that position.
-func (t *lastingTarget) readsOn(ctx context.Context) error {
-	return t.promptly(ctx, "", func(ctx context.Context) error {
-		for _, err := range t.client.Read(ctx, aof.StoreReaderOptions{After: t.since, Names: []string{}, ToNewest: true}) {
-			return err
-		}
-		return nil
-	})
 }
 
 // awaitLeader returns nil if a wait for the bucket that has ended with cause can go on at the next leader of a pair.
 func (t *lastingTarget) awaitLeader(ctx context.Context, cause error) error {
-	if !t.settles || ctx.Err() != nil || errors.Is(cause, aof.ErrDiverged) {
+	if ctx.Err() != nil {
 		return cause
 	}
 	for until := time.Now().Add(t.patience); ; {

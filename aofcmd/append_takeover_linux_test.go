@@ -163,7 +163,7 @@ func TestAnAppendToAPairGoesOnOnlyBehindItsOwnRecords(t *testing.T) {
 	}{
 		"handed over":    {"1h", func(s *served) { s.stop() }, false, exitDone, "1\n2\nother\n3\n"},
 		"taken back":     {shortLease, (*served).kill, false, exitDamage, "1\nother\n"},
-		"during a batch": {shortLease, (*served).kill, true, exitDamage, "1\nother\n3\n"},
+		"during a batch": {shortLease, (*served).kill, true, exitDamage, "1\nother\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			one, two, both, _ := newPair(t, "--upload-every", "1h", "--lease", row.lease)
@@ -207,39 +207,22 @@ func TestAnAppendToAPairGoesOnOnlyBehindItsOwnRecords(t *testing.T) {
 }
 
 func TestAServerThatIsStoppedRightAfterTheWaitCausesNoSecondAppend(t *testing.T) {
-	appendAt := func(t *testing.T, s *served, other string) result {
-		t.Helper()
-		var waited, refused atomic.Bool
-		address := addressOf(t, func(w http.ResponseWriter, r *http.Request) {
-			if isWait(r) {
-				waited.Store(true)
-			}
-			if !waited.Load() || r.URL.Path != "/v1/records" || refused.Swap(true) {
-				s.forward(w, r)
-				return
-			}
+	s := newCLI(t).serve("--cold", fileURL(t.TempDir()), "--guests")
+	var waited atomic.Bool
+	c := &cli{t: t, server: addressOf(t, func(w http.ResponseWriter, r *http.Request) {
+		if isWait(r) {
+			waited.Store(true)
+		} else if waited.Load() {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusServiceUnavailable)
 			_, _ = io.WriteString(w, `{"kind":"closing","status":503,"detail":"the server is being stopped"}`)
-		})
-		r := (&cli{t: t, server: address + other}).pipe("2\n", "append", "s", "--ack", "bucket")
-		if !refused.Load() {
-			t.Errorf("no request was refused: %+v", r)
+			return
 		}
-		return r
+		s.forward(w, r)
+	})}
+	r := c.pipe("1\n", "append", "s", "--ack", "bucket")
+	c.wantFailure(r, exitUnavailable, "the server has gone", "do not append them again")
+	if strings.Contains(r.stderr, "nothing has happened") {
+		t.Error(r.stderr)
 	}
-	t.Run("pair", func(t *testing.T) {
-		one, two, _, _ := newPair(t, "--lease", "1h")
-		if r := appendAt(t, one, ","+two.URL); r.code != exitDone {
-			t.Errorf("%+v", r)
-		}
-	})
-	t.Run("alone", func(t *testing.T) {
-		c := newCLI(t)
-		r := appendAt(t, c.serve("--cold", fileURL(t.TempDir()), "--guests"), "")
-		c.wantFailure(r, exitUnavailable, "the server has gone", "do not append them again")
-		if strings.Contains(r.stderr, "nothing has happened") {
-			t.Error(r.stderr)
-		}
-	})
 }

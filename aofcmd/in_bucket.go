@@ -10,6 +10,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
+	"github.com/aof2/aof/internal/follow"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -67,17 +68,20 @@ func (t *farTarget) waitInBucket(ctx context.Context, first, last aof.Seq) error
 // waitInBucket also fails if the store was restored since the first batch. The bucket may have other records at these
 // seqs then. The look comes after the wait, so that it is about the store that has answered.
 func (t *lastingTarget) waitInBucket(ctx context.Context, first, last aof.Seq) error {
-	for {
-		err := t.farTarget.waitInBucket(ctx, first, last)
-		if err == nil {
-			if err = t.checkKept(ctx); err == nil {
-				return nil
-			}
-		}
-		if err = t.awaitLeader(ctx, err); err != nil {
-			return err
-		}
+	if t.since != (aof.Position{}) {
+		return t.waitAtPair(ctx, first, last)
 	}
+	if err := t.farTarget.waitInBucket(ctx, first, last); err != nil {
+		return err
+	}
+	now, err := t.end(ctx)
+	if err != nil || !follow.Replaced(now, t.began) {
+		return err
+	}
+	if t.settles { // a proxy has dropped the header with the end
+		return t.takenBack(ctx)
+	}
+	return t.mayLack("the store was restored")
 }
 
 // mayLack is the failure of an append whose records cannot be told from those that others have appended since.

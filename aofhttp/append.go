@@ -17,12 +17,17 @@ import (
 // roomWait is how long an append waits for room.
 const roomWait = 2 * time.Second
 
-var appendParams = []string{"split", "create", "ack", "expect_next", "repeat", "event_time", "wait", "type", "header"}
+var appendParams = []string{
+	"split", "create", "ack", "expect_next", "repeat", "event_time", "wait", "type", "header", wire.IfHas,
+}
 
 // append appends the records in the body as one batch.
 func (c *call) append() error {
 	ask, err := c.askAppend()
 	if err != nil {
+		return err
+	}
+	if err := checkHas(c); err != nil {
 		return err
 	}
 	st, err := c.stream()
@@ -36,7 +41,7 @@ func (c *call) append() error {
 	if err := done.fromBody(c, &ask); err != nil {
 		return err
 	}
-	if c.h.store.Options().Lease > 0 && ask.ack != aof.AckAccepted {
+	if c.h.paired && ask.ack != aof.AckAccepted {
 		c.w.Header().Set(wire.EndHeader, c.h.store.End().String())
 	}
 	if ask.ack != aof.AckBucket {

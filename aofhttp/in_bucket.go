@@ -56,7 +56,7 @@ func waitInBucket(c *call) error {
 	first, _, fromErr := c.number("from", 1)
 	wait, waitErr := askWait(c, uploadWait)
 	st, err := c.stream()
-	if err := cmp.Or(fromErr, waitErr, c.h.needBucket("a wait for the bucket"), err); err != nil {
+	if err := cmp.Or(fromErr, waitErr, c.h.needBucket("a wait for the bucket"), checkHas(c), err); err != nil {
 		return err
 	}
 	if aof.Seq(first) > c.seq {
@@ -73,6 +73,22 @@ func waitInBucket(c *call) error {
 	}
 	answer, status := awaitBucket(c, st, cmp.Or(aof.Seq(first), c.seq), c.seq, wait)
 	return c.answer(cmp.Or(status, http.StatusOK), &answer)
+}
+
+// checkHas refuses a request with if_has unless the history of the store has that position.
+func checkHas(c *call) error {
+	if !c.query.Has(wire.IfHas) {
+		return nil
+	}
+	end, err := aof.ParsePosition(c.query.Get(wire.IfHas))
+	if err != nil {
+		return err
+	}
+	r, err := c.h.store.Reader(c.ctx(), aof.StoreReaderOptions{After: end, Names: []string{}, ToNewest: true})
+	if err != nil {
+		return err
+	}
+	return r.Close()
 }
 
 // lifeOf is a word that changes whenever a seq of the stream may have come to name another record.

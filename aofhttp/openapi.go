@@ -139,6 +139,7 @@ var params = map[string][2]string{
 	"ack":                                    {"string", "accepted: before they are durable; bucket: in the bucket"},
 	"in_bucket":                              {"boolean", "only records that the bucket has"},
 	"life":                                   {"string", "the life of the answer before"},
+	"if_has":                                 {"string", "refuse if a takeover has taken this Aof-Cursor back"},
 	"expect_next":                            {"integer", "append only if the first record gets this seq"},
 	"repeat":                                 {"boolean", "with expect_next: the same records may be there already"},
 	"split":                                  {"string", "lines or array: cut the body into records"},

@@ -55,7 +55,7 @@ var routes = prepared([]route{
 	{method: http.MethodGet, pattern: "/v1/streams/{stream}/records/{seq}", right: Read, serve: (*call).record},
 	{
 		method: http.MethodGet, pattern: "/v1/streams/{stream}/records/{seq}/bucket", right: Append,
-		params: []string{"from", "wait", "life"}, serve: waitInBucket,
+		params: []string{"from", "wait", "life", wire.IfHas}, serve: waitInBucket,
 	},
 	{method: http.MethodPost, pattern: "/v1/streams/{stream}/trim", right: Trim, audited: true, serve: (*call).trim},
 	{method: http.MethodGet, pattern: "/v1/streams/{stream}/retention", right: Read, serve: (*call).showRetention},

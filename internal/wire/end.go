@@ -3,25 +3,44 @@ package wire
 import (
 	"context"
 	"net/http"
+	"net/url"
 
 	"github.com/aof2/aof"
 )
 
-// EndHeader is a header of the answer to a durable append at a pair. It has the end of the store behind the records.
-// A later leader that can go on reading there has the records.
-const EndHeader = "Aof-Cursor"
+// This file lets `aof append` ask through package aofclient whether its records have outlasted a takeover.
 
-type endKey struct{}
+const (
+	// EndHeader is in the answer to a durable append at a pair. It has the end of the store behind the records.
+	EndHeader = "Aof-Cursor"
+	// IfHas is a parameter of an append and of a wait for the bucket. It has such an end. A store whose history lacks
+	// that end refuses the request.
+	IfHas = "if_has"
+)
 
-// WithEnd makes an append of package aofclient write the position of EndHeader to end. It is for a client with one
-// append at a time, and end may be read only after that append has succeeded.
-func WithEnd(ctx context.Context, end *aof.Position) context.Context {
-	return context.WithValue(ctx, endKey{}, end)
+// Ends is the position for IfHas, and the one of EndHeader. The zero Position means none.
+type Ends struct {
+	IfHas aof.Position
+	Heard aof.Position // may be read only after the append has succeeded
 }
 
-// NoteEnd serves WithEnd. An answer without the header gives the zero Position.
+type endsKey struct{}
+
+// WithEnds returns the context for one append or wait, of a client that makes no other append meanwhile.
+func WithEnds(ctx context.Context, e *Ends) context.Context {
+	return context.WithValue(ctx, endsKey{}, e)
+}
+
+// AskEnd adds IfHas to the parameters of a request, if the context has a position for it.
+func AskEnd(ctx context.Context, query url.Values) {
+	if e, has := ctx.Value(endsKey{}).(*Ends); has && e.IfHas != (aof.Position{}) {
+		query.Set(IfHas, e.IfHas.String())
+	}
+}
+
+// NoteEnd passes EndHeader on to the Ends of the context.
 func NoteEnd(ctx context.Context, answer http.Header) {
-	if end, wanted := ctx.Value(endKey{}).(*aof.Position); wanted {
-		*end, _ = aof.ParsePosition(answer.Get(EndHeader))
+	if e, has := ctx.Value(endsKey{}).(*Ends); has {
+		e.Heard, _ = aof.ParsePosition(answer.Get(EndHeader)) // a server that is no pair sends none
 	}
 }
