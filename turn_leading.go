@@ -53,10 +53,15 @@ func (l *leading) lead(ctx context.Context, s *Store) error {
 	if !l.took.at.IsZero() {
 		s.events.emit(Event{Kind: EventTookOver, Detail: "this machine has taken over from " + nameIn(l.took.from)})
 	}
-	ctx, l.cancel = context.WithCancel(context.Background())
 	l.roster = lease.NewRoster(s.opts.Cold)
-	l.reader.Go(func() { l.roster.Run(ctx) })
 	return nil
+}
+
+// readRoster begins to read which machines follow.
+func (l *leading) readRoster() {
+	var ctx context.Context
+	ctx, l.cancel = context.WithCancel(context.Background())
+	l.reader.Go(func() { l.roster.Run(ctx) })
 }
 
 // keep puts journal and bucket under the lease, before the journal starts.

@@ -195,6 +195,8 @@ func (c *candidate) lead(ctx context.Context, replaces *cold.Head) (*Store, time
 	err := l.lead(ctx, s)
 	switch {
 	case err == nil:
+		c.announcer.Withdraw() // first, or this machine would pass for its own follower
+		l.readRoster()
 		return s, 0, nil
 	case errors.Is(err, cold.ErrAlive), errors.Is(err, cold.ErrOtherStore):
 		return nil, c.jitter(triesAgain / 10), nil

@@ -120,7 +120,7 @@ func TestAFollowerThatCouldNotTakeOverIsNotReady(t *testing.T) {
 }
 
 func TestTheFirstLineSaysWhichMachineCanTakeOver(t *testing.T) {
-	inPair(t, 0, func(_ *objecttest.Memory, one, two *site) {
+	inPair(t, 0, func(bucket *objecttest.Memory, one, two *site) {
 		says := func(s *site, begins, ends, findings string) {
 			s.t.Helper()
 			now, kinds := s.now()
@@ -132,6 +132,12 @@ func TestTheFirstLineSaysWhichMachineCanTakeOver(t *testing.T) {
 		kit.PassTime(2 * time.Minute)
 		says(one, "the bucket has everything; two follows, ", " s behind, and can take over", "")
 		says(two, "one leads at https://one; this machine follows, ", " s behind, and can take over", "")
+		bucket.SetScript(func(r objecttest.Request) (f objecttest.Fault) { // two is slow to withdraw as a follower
+			if r.Op == objecttest.Delete && r.Key == "followers/two" {
+				f.Delay = 100 * time.Millisecond
+			}
+			return f
+		})
 		kit.Expect(one.t, "close", one.store.Close(), nil)
 		kit.PassTime(2 * time.Second)
 		two.ask("POST", records+"?ack=bucket", "second").gives(201)
