@@ -40,6 +40,7 @@ func inBubbleBy(t *testing.T, o aofhttp.Options, server *http.Server, use func(t
 		if err != nil {
 			t.Fatal(err)
 		}
+		synctest.Wait() // the event of the new stream is delivered in the background
 		server.Handler = h
 		served := pipes.Serve(server)
 		use(t, h, served.Dial)
