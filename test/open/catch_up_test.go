@@ -72,6 +72,7 @@ func TestCatchUpDoesNotWaitForTheBucket(t *testing.T) {
 			_, err := st.Append(kit.Ctx, kit.Noise(i, 800))
 			kit.Expect(t, "append", err, nil)
 		}
+		kit.Expect(t, "seal", s.Seal(kit.Ctx), nil) // CatchUp waits only for files that were sealed before Open
 		kit.Expect(t, "close", s.Close(), nil)
 		o.HotOnly = false
 		s = kit.OpenOn(t, disk, o)
