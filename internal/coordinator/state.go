@@ -176,7 +176,7 @@ func (co *core) oldestUncut(cat *catalog.Catalog) uint64 {
 			return f.File
 		}
 	}
-	if f := co.cfg.Journal.Sealer.Rolled(); f != nil {
+	if f := co.cfg.Journal.Sealer.Rolled(); f != nil && co.mu.errs[Seal] == nil {
 		return f.ID
 	}
 	return 0

@@ -59,7 +59,7 @@ func (r *Retainer) inherit(owed Debt) {
 func (r *Retainer) owes(plan *Plan, now moment) Debt {
 	owed, d := r.known.earlier.Debt, &r.known.debt
 	if len(plan.Expiries) > 0 && now.untold {
-		owed.First = max(owed.First, now.file)
+		owed.First = max(owed.First, now.open)
 	}
 	if r.Bucket == nil {
 		return owed

@@ -204,6 +204,7 @@ type moment struct {
 	stored bool   // see countsStored
 	untold bool   // it is not, and there is a bucket that is to be told of trims, by this life or by a later one that is opened with it
 	file   uint64 // hot files before this one take no more records
+	open   uint64 // the plan has counted no record of a later hot file than this one
 	back   int64  // how far the clock went back between two appends, at most
 	wall   int64
 	at     time.Time
@@ -232,7 +233,9 @@ func (r *Retainer) look(confirmed bool) (Plan, moment) {
 		g.Since = func(ordinal uint32) int64 { return r.since(ordinal, now) }
 	}
 	r.known.Unlock()
-	return Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored), now
+	plan := Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
+	now.open = max(now.file, r.Journal.OpenID())
+	return plan, now
 }
 
 // Of says what is due in a store, or in what somebody sees of one. Bytes of
@@ -397,7 +400,7 @@ func (r *Retainer) Expire(confirmed bool, decide Deciding, settled func(journal.
 func (r *Retainer) expire(plan *Plan, now moment, decide Deciding, settled func(journal.Ticket) error) (Plan, error) {
 	r.noteLife(plan, now)
 	if len(plan.Expiries) > 0 && !now.stored && r.Bucket != nil {
-		r.Bucket.UploadFirst(now.file)
+		r.Bucket.UploadFirst(now.open)
 	}
 	done := *plan
 	done.Expiries = nil
