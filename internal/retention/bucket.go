@@ -50,7 +50,7 @@ func (r *Retainer) inherit(owed Debt) {
 	})
 	if owed.First != 0 { // what came behind the last trim takes the place of the trimmed records too
 		file, _ := r.Journal.OldestUnsealed()
-		r.Bucket.UploadFirst(max(owed.First, file))
+		r.Bucket.UploadFirst(max(owed.First, file, r.Journal.OpenID()))
 	}
 }
 

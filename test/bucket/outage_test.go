@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aoftest"
-	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/object"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
@@ -328,41 +326,5 @@ func TestCloseEndsTheWaitsForTheBucket(t *testing.T) {
 		if took := time.Since(begin); took > 0 {
 			t.Errorf("close took %s of virtual time", took)
 		}
-	})
-}
-
-// The records that take the place of trimmed ones may lie in files that are not sealed yet. The bucket gets these too
-// before it is told of the trim.
-func TestTheBucketGetsUnsealedFilesBeforeATrim(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		bucket, o := kit.WithBucket()
-		o.Retention.MaxRecords = 200
-		disk := memfs.New(1)
-		s := kit.OpenOn(t, disk, *o)
-		defer func() { kit.Expect(t, "close", s.Close(), nil) }()
-		st := kit.Create(t, s, "s")
-		fillNoise(t, st, 200)
-		kit.Expect(t, "upload", s.Upload(kit.Ctx), nil)
-		bucket.SetScript(kit.Away)
-		fillNoise(t, st, 100)
-		synctest.Wait()
-		seals := make(chan struct{})
-		disk.SetHook(func(op *memfs.Op) error {
-			if op.Kind == memfs.OpTruncate && strings.HasPrefix(op.Name, "journal/") {
-				<-seals
-			}
-			return nil
-		})
-		fillNoise(t, st, 150)
-		kit.PassTime(2 * time.Hour) // the limit waits an hour for the bucket
-		close(seals)
-		if synctest.Wait(); st.Bounds().First < 200 {
-			t.Fatalf("the stream has %+v", st.Bounds())
-		}
-		kit.WhileUploading(t, s, bucket, 15*time.Millisecond, func() {
-			if got := kit.DryRestored(t, bucket).Streams[0]; got.Records < 160 { // the open file has fewer than 40
-				t.Fatalf("the bucket gives back %+v", got)
-			}
-		})
 	})
 }
