@@ -43,6 +43,7 @@ func (v *View) Sending() *Sending {
 // Keep makes retention keep the records of some streams until they are safe at a server, in this life of the store and
 // in all later ones. server is any name for it, such as its URL. names are as StoreReaderOptions.Names, and add to
 // those of earlier calls. The order is durable when Keep returns. A backup has it too, and a bucket does not.
+// A trim that is under way at the call can still take records that were beyond their limits before it.
 func (g *Sending) Keep(server string, names []string) error {
 	if g.err != nil {
 		return g.err

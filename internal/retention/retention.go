@@ -13,7 +13,6 @@ import (
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/tier/warm"
-	"github.com/aof2/aof/internal/unsent"
 )
 
 // Config says how much streams keep that have no limits of their own.
@@ -221,7 +220,6 @@ func (r *Retainer) look(confirmed bool) (Plan, moment) {
 		now.untold = !now.stored && (r.Bucket != nil || len(cat.Terms()) > 0)
 	})
 	g := Guard{Share: r.Share, Trusted: Never}
-	g.KeepUnsent(r.FS, unsent.Log{Journal: r.Journal, Ledger: r.Ledger})
 	r.known.Lock()
 	opened := r.known.begin(now)
 	g.Earlier.Jumps = r.known.earlier.Jumps // that the clock is right says nothing of what it was
@@ -233,7 +231,7 @@ func (r *Retainer) look(confirmed bool) (Plan, moment) {
 		g.Since = func(ordinal uint32) int64 { return r.since(ordinal, now) }
 	}
 	r.known.Unlock()
-	plan := Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
+	plan := r.planSent(g, now)
 	now.open = max(now.file, r.Journal.OpenID())
 	return plan, now
 }

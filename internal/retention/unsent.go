@@ -19,14 +19,30 @@ const (
 )
 
 // KeepUnsent makes the guard keep the records that the servers of a directory still have to get. If the directory
-// cannot be listed, the guard keeps all records.
-func (g *Guard) KeepUnsent(fsy fsys.FS, log unsent.Log) {
+// cannot be listed, the guard keeps all records. The result reports whether the guard still keeps all that the orders
+// in the directory ask for.
+func (g *Guard) KeepUnsent(fsy fsys.FS, log unsent.Log) (current func() bool) {
 	servers, err := unsent.Read(fsy)
-	switch {
-	case err != nil:
+	if err != nil {
 		g.Safe = func(*catalog.StreamState) (uint64, string) { return 0, "" }
-	case len(servers) > 0:
-		g.Safe = func(s *catalog.StreamState) (uint64, string) { return log.Safe(servers, s) }
+		return func() bool { return true }
+	}
+	g.Safe = func(s *catalog.StreamState) (uint64, string) { return log.Safe(servers, s) }
+	return func() bool {
+		later, err := unsent.Read(fsy)
+		return err == nil && slices.EqualFunc(servers, later, unsent.Server.SameOrder)
+	}
+}
+
+// planSent returns a plan that trims no unsent record. No lock covers the orders, so an order can come while the plan
+// is made. The plan may then have records that were appended after that order, and it is made again.
+func (r *Retainer) planSent(g Guard, now moment) Plan {
+	for {
+		current := g.KeepUnsent(r.FS, unsent.Log{Journal: r.Journal, Ledger: r.Ledger})
+		plan := Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
+		if len(plan.Expiries) == 0 || current() {
+			return plan
+		}
 	}
 }
 

@@ -67,6 +67,11 @@ type Server struct {
 	Unreadable bool // the order is damaged, and Order.Server is the name of its file
 }
 
+// SameOrder reports whether both ask to keep the same streams for the same server.
+func (s Server) SameOrder(other Server) bool {
+	return s.Server == other.Server && slices.Equal(s.Names, other.Names) && (s.Names == nil) == (other.Names == nil)
+}
+
 // keyOf also takes the name of an order's file, which is all that is known of a damaged one.
 func keyOf(server string) string {
 	sum := sha256.Sum256([]byte(server))
