@@ -56,7 +56,7 @@ func TestRecordsBetweenThoseOfOtherStreamsAreFetchedTogether(t *testing.T) {
 
 // What is trimmed while it lies in the window in pieces that were not looked at yet is not handed out any more.
 func TestATrimReachesWhatWasFetchedTogether(t *testing.T) {
-	s := aoftest.NewDisk(t).Open(nil)
+	s := aoftest.NewDisk(t).Open(&aof.Options{HotOnly: true}) // in a pack, the records of a stream are one piece
 	st, _ := interleave(t, s, 300)
 	r, err := st.Reader(aof.ReaderOptions{})
 	if err != nil {
