@@ -24,26 +24,34 @@ const (
 func (g *Guard) KeepUnsent(fsy fsys.FS, log unsent.Log) (current func() bool) {
 	servers, err := unsent.Read(fsy)
 	if err != nil {
-		g.Safe = func(*catalog.StreamState) (uint64, string) { return 0, "" }
+		g.Safe = nothingSafe
 		return func() bool { return true }
 	}
 	g.Safe = func(s *catalog.StreamState) (uint64, string) { return log.Safe(servers, s) }
 	return func() bool {
 		later, err := unsent.Read(fsy)
-		return err == nil && slices.EqualFunc(servers, later, unsent.Server.SameOrder)
+		same := func(a, b unsent.Server) bool { return a.Same(&b.Order) }
+		return err == nil && slices.EqualFunc(servers, later, same)
 	}
 }
+
+func nothingSafe(*catalog.StreamState) (uint64, string) { return 0, "" }
+
+// planTries is how often a plan is made while the orders change or cannot be read.
+const planTries = 3
 
 // planSent returns a plan that trims no unsent record. No lock covers the orders, so an order can come while the plan
 // is made. The plan may then have records that were appended after that order, and it is made again.
 func (r *Retainer) planSent(g Guard, now moment) Plan {
-	for {
+	for range planTries {
 		current := g.KeepUnsent(r.FS, unsent.Log{Journal: r.Journal, Ledger: r.Ledger})
 		plan := Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
 		if len(plan.Expiries) == 0 || current() {
 			return plan
 		}
 	}
+	g.Safe = nothingSafe // the plan then asks for another look
+	return Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
 }
 
 func (g *Guard) safe(s *catalog.StreamState) (seq uint64, server string) {

@@ -1,7 +1,7 @@
 // Package unsent knows to which servers a store sends, and which of its records are not safe there yet. It hides the
 // two files that say so for each server. A process needs no lock of the store to write them.
 //
-// One file is the order to keep records, and is written once. The other is a note of how far they are safe. A note
+// One file is the order to keep records. The other is a note of how far they are safe. A note
 // that is missing, damaged or of another history counts as "nothing is safe". An order that cannot be read counts for
 // all streams. So only the removal of the order lets retention take a record that has not been sent.
 package unsent
@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/notes"
@@ -35,6 +36,11 @@ func (o *Order) Selects(name string) bool {
 		begin, many := strings.CutSuffix(n, "*")
 		return n == name || many && strings.HasPrefix(name, begin)
 	})
+}
+
+// Same reports whether both orders are for the same server and the same streams.
+func (o *Order) Same(other *Order) bool {
+	return o.Server == other.Server && slices.Equal(o.Names, other.Names) && (o.Names == nil) == (other.Names == nil)
 }
 
 // Note says how far a server has the records. It names streams by their numbers, so a forgotten name is not in it.
@@ -65,11 +71,6 @@ type Server struct {
 	Order
 	Note
 	Unreadable bool // the order is damaged, and Order.Server is the name of its file
-}
-
-// SameOrder reports whether both ask to keep the same streams for the same server.
-func (s Server) SameOrder(other Server) bool {
-	return s.Server == other.Server && slices.Equal(s.Names, other.Names) && (s.Names == nil) == (other.Names == nil)
 }
 
 // keyOf also takes the name of an order's file, which is all that is known of a damaged one.
@@ -105,11 +106,30 @@ func Read(fsy fsys.FS) (servers []Server, err error) {
 
 // Files changes the orders and notes of one directory.
 //
-// Changes take no lock. Of two changes to a note at the same moment one may be undone, which leaves an older note.
-type Files struct{ FS fsys.FS }
+// Changes take no lock in the directory. Of two changes to a note at the same moment one may be undone, which leaves an
+// older note.
+type Files struct {
+	FS   fsys.FS
+	Turn *Turn
+}
 
-// Keep adds an order to the one that the store has for that server.
+// Turn lets the calls of Keep that share it run one after the other, so that none undoes the names of another. The zero
+// value is ready for use.
+type Turn struct {
+	once  sync.Once
+	taken chan struct{}
+}
+
+func (t *Turn) take() (release func()) {
+	t.once.Do(func() { t.taken = make(chan struct{}, 1) })
+	t.taken <- struct{}{}
+	return func() { <-t.taken }
+}
+
+// Keep adds an order to the one that the store has for that server. It writes an unchanged order too: the call that
+// wrote it may have failed or died before the order was durable.
 func (f Files) Keep(o Order) error {
+	defer f.Turn.take()()
 	key := keyOf(o.Server)
 	was, found := notes.Read[Order](f.FS, notes.SendPrefix+key)
 	exists, err := f.has(notes.SendPrefix + key)
@@ -120,21 +140,20 @@ func (f Files) Keep(o Order) error {
 		if err := f.remove(notes.SentPrefix + key); err != nil { // a note that came late for an earlier order
 			return err
 		}
-	case !found || o.Names == nil:
+	case !found || o.Names == nil || was.Names == nil:
 		o.Names = nil
-	case was.Names == nil:
-		return nil
 	default:
 		o.Names = append(slices.Clone(o.Names), was.Names...)
 	}
 	if o.Names != nil {
 		o.Names = slices.Compact(append([]string{}, slices.Sorted(slices.Values(o.Names))...))
 	}
-	if found && slices.Equal(o.Names, was.Names) && (o.Names == nil) == (was.Names == nil) {
-		return nil
-	}
 	o.SinceMs = cmp.Or(was.SinceMs, o.SinceMs)
-	return f.write(notes.SendPrefix+key, o)
+	err = f.write(notes.SendPrefix+key, o)
+	if errors.Is(err, fsys.ErrNoSpace) && found && o.Same(&was) { // a full store has to send to get room
+		return f.FS.SyncDir(".")
+	}
+	return err
 }
 
 // Change rewrites the note of a server.

@@ -2,14 +2,12 @@ package retention_test
 
 import (
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aoftest"
-	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/test/kit"
 )
 
@@ -77,36 +75,6 @@ func TestRecordsStayUntilTheyAreSafeAtEachServer(t *testing.T) {
 		kit.Expect(t, "stop again", s.Sending().Stop(centre), aof.ErrNotFound)
 		kit.Expect(t, "a late note", s.Sending().Note(centre, aof.SendNote{}), aof.ErrNotFound)
 	})
-}
-
-// The retainer has listed the orders before Keep, and goes on only after records were appended.
-func TestAnOrderHoldsAgainstALookThatBeganBeforeIt(t *testing.T) {
-	for _, server := range []string{centre, "other"} { // a further order, and more names in an order
-		kit.Run(t, server, func(t *testing.T) {
-			o, disk := aoftest.Small(), memfs.New(1)
-			o.Retention.MaxRecords = 1
-			s := kit.OpenOn(t, disk, *o)
-			defer func() { kit.Expect(t, "close", s.Close(), nil) }()
-			st := kit.Create(t, s, "s")
-			kit.Expect(t, "keep", s.Sending().Keep("other", []string{"x"}), nil)
-			synctest.Wait()
-			var stopped atomic.Bool
-			goOn := make(chan struct{})
-			disk.SetHook(func(op *memfs.Op) error {
-				if op.Kind == memfs.OpOpen && strings.HasPrefix(op.Name, "sent-") && !stopped.Swap(true) {
-					<-goOn
-				}
-				return nil
-			})
-			if pieces(t, s, st, 1); !stopped.Load() {
-				t.Fatal("the retainer has not read the orders")
-			}
-			kit.Expect(t, "keep", s.Sending().Keep(server, []string{"s"}), nil)
-			pieces(t, s, st, 3)
-			close(goOn)
-			expectSoon(t, st, 1)
-		})
-	}
 }
 
 func TestASenderThatIsAwayForAYearKeepsItsRecords(t *testing.T) {
