@@ -17,20 +17,22 @@ type unerasable struct {
 	shaped  uint64    // the catalog's count of changes to packs at that time
 	until   time.Time // when some may be erased, zero if there are none
 	putRuns bool      // one is being put, and the fields above do not show when the put ends
+	keeps   bool      // Home.Keeps at that time
 	hurried bool      // isHurried at that time: objects of which a put may still arrive were emptied if possible
 }
 
 // toErase is the pack whose object is to be erased next, 0 for none. An object that cannot be erased does not hold up
 // the others.
 func (o *owner) toErase(c *catalog.Catalog) uint64 {
-	// The last search found nothing, and its result holds until the time is over or the retired objects change.
-	if k := o.unerasable; o.isHurried() == k.hurried && !k.putRuns && !k.until.IsZero() && k.objects == c.RetiredCount() && k.shaped == c.Shaped() && time.Now().Before(k.until) {
+	// The last search found nothing, and its result holds until the time is over or what it rests on changes.
+	k := unerasable{objects: c.RetiredCount(), shaped: c.Shaped(), keeps: o.Bucket.Home.Keeps(), hurried: o.isHurried()}
+	if was := o.unerasable; k.objects == was.objects && k.shaped == was.shaped && k.keeps == was.keeps &&
+		k.hurried == was.hurried && !was.putRuns && time.Now().Before(was.until) {
 		return 0
 	}
 	o.mu.Lock()
 	busy := []uint64{o.mu.merges, o.mu.sending} // a running put may arrive after the erasure
 	o.mu.Unlock()
-	k := unerasable{objects: c.RetiredCount(), shaped: c.Shaped(), hurried: o.isHurried()}
 	defer func() { o.unerasable = k }()
 	var wait []uint64
 	last := o.erased // the search begins after the last attempt, and wraps around
