@@ -30,24 +30,23 @@ type Sending struct {
 func (s *Store) Sending() *Sending {
 	life := present(s)
 	log := unsent.Log{Journal: life.journal, Ledger: life.ledger}
-	return &Sending{files: unsent.Files{FS: s.fs, Turn: &s.keepTurn}, log: log, now: life.opts.Now}
+	return &Sending{files: unsent.Files{FS: s.fs}, log: log, now: life.opts.Now}
 }
 
 // Sending is Store.Sending for a directory, whether a program has the store open or not. Its changes are all that is
 // ever written through a View.
 func (v *View) Sending() *Sending {
 	log := unsent.Log{Journal: v.loaded.journal, Ledger: v.loaded.ledger}
-	files := unsent.Files{FS: v.fs, Turn: &v.keepTurn}
-	return &Sending{files: files, log: log, now: v.opts.Now, err: v.needsDir("sending")}
+	return &Sending{files: unsent.Files{FS: v.fs}, log: log, now: v.opts.Now, err: v.needsDir("sending")}
 }
 
 // Keep makes retention keep the records of some streams until they are safe at a server, in this life of the store and
 // in all later ones. server is any name for it, such as its URL. names are as StoreReaderOptions.Names, and add to
 // those of earlier calls. The order is durable when Keep returns. A backup has it too, and a bucket does not.
 //
-// A trim that is under way at the call can still take records that were beyond their limits before it. Calls on one
-// store or view take turns. If two stores or views add different names for one server at the same moment, the names of
-// one can be lost. Each machine of a pair needs its own call.
+// A trim that is under way at the call can still take records that were beyond their limits before it. Each machine
+// of a pair needs its own call. Calls for one server take turns, also between processes. A call fails if others
+// hold it up for ten seconds.
 func (g *Sending) Keep(server string, names []string) error {
 	if g.err != nil {
 		return g.err

@@ -19,7 +19,6 @@ import (
 	"github.com/aof2/aof/internal/metric"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
-	"github.com/aof2/aof/internal/unsent"
 )
 
 // The most goroutines that read the disk for TryNext at once, and the most that read from a bucket.
@@ -50,7 +49,6 @@ type Store struct {
 	streamed    *streamFeed
 	fetches     *fetchPool
 	appendTime  metric.Histogram
-	keepTurn    unsent.Turn
 	follower    *follower // set in the store from OpenOrFollow, and in its lives that follow
 	view        *View     // of a life that follows
 

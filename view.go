@@ -17,7 +17,6 @@ import (
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/snapshot"
-	"github.com/aof2/aof/internal/unsent"
 )
 
 // viewTries bounds how often a view is read again because the program that runs
@@ -42,8 +41,7 @@ type View struct {
 	running bool
 	closed  bool
 
-	opts     Options // with defaults
-	keepTurn unsent.Turn
+	opts Options // with defaults
 }
 
 // Inspect reads the directory as Open would, but writes nothing. ErrNotFound: there is no store.

@@ -45,24 +45,32 @@ func edit(path string, secret bool, change func(old []byte) ([]byte, error)) (er
 		return err
 	}
 	defer func() { _ = d.Close() }()
-	lock := name + ".lock"
-	held, err := d.lockPatiently(lock)
+	unlock, err := LockEdits(d, name)
 	if err != nil {
 		return fmt.Errorf("change %s: %w", path, err)
 	}
-	defer func() {
-		_ = d.Remove(lock) // while still locked; a leftover file does no harm
-		err = errors.Join(err, held.Close())
-	}()
+	defer func() { err = errors.Join(err, unlock()) }()
 	return d.edit(name, secret, change)
 }
 
-// lockPatiently waits for a lock that others hold for a moment.
-func (d *dirFS) lockPatiently(name string) (Held, error) {
+// LockSuffix ends the name of the lock that LockEdits takes for a file. A process that is killed can leave the lock's
+// file behind, which does no harm.
+const LockSuffix = ".lock"
+
+// LockEdits lets the goroutines and processes that change a small file take turns. It waits ten seconds at most, and
+// then fails with ErrLocked.
+func LockEdits(fsy FS, name string) (unlock func() error, err error) {
+	lock := name + LockSuffix
 	for end := time.Now().Add(editWait); ; {
-		held, err := d.Lock(name, nil)
-		if err == nil || !errors.Is(err, ErrLocked) && !errors.Is(err, errMoved) || time.Now().After(end) {
-			return held, err
+		held, err := fsy.Lock(lock, nil)
+		if err == nil {
+			return func() error {
+				_ = fsy.Remove(lock) // while still locked
+				return held.Close()
+			}, nil
+		}
+		if !errors.Is(err, ErrLocked) && !errors.Is(err, errMoved) || time.Now().After(end) {
+			return nil, err
 		}
 		time.Sleep(editPause) // there is no notification when a lock is released
 	}

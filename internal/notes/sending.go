@@ -1,6 +1,10 @@
 package notes
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/aof2/aof/internal/fsys"
+)
 
 // A store has two files for each server that it sends to: see package unsent. The name of each is one of these
 // prefixes, and a key of KeyDigits hexadecimal digits.
@@ -10,10 +14,10 @@ const (
 	KeyDigits  = 16
 )
 
-// OfSending reports whether a name is that of such a file, or of its temporary file. Processes without the lock of the
-// store change these files, so no budget counts them.
+// OfSending reports whether a name is that of such a file, of its temporary file or of its lock. Processes without the
+// lock of the store change these files, so no budget counts them.
 func OfSending(name string) bool {
-	name = strings.TrimSuffix(name, ".tmp")
+	name = strings.TrimSuffix(strings.TrimSuffix(name, ".tmp"), fsys.LockSuffix)
 	return KeyIn(name, SendPrefix) != "" || KeyIn(name, SentPrefix) != ""
 }
 

@@ -14,7 +14,6 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/notes"
@@ -41,6 +40,17 @@ func (o *Order) Selects(name string) bool {
 // Same reports whether both orders are for the same server and the same streams.
 func (o *Order) Same(other *Order) bool {
 	return o.Server == other.Server && slices.Equal(o.Names, other.Names) && (o.Names == nil) == (other.Names == nil)
+}
+
+// with returns an order for the streams of this order and of an earlier one.
+func (o *Order) with(earlier Order) *Order {
+	both := &Order{Server: o.Server, SinceMs: cmp.Or(earlier.SinceMs, o.SinceMs)}
+	if o.Names != nil && earlier.Names != nil {
+		both.Names = append(append([]string{}, o.Names...), earlier.Names...)
+		slices.Sort(both.Names)
+		both.Names = slices.Compact(both.Names)
+	}
+	return both
 }
 
 // Note says how far a server has the records. It names streams by their numbers, so a forgotten name is not in it.
@@ -106,54 +116,39 @@ func Read(fsy fsys.FS) (servers []Server, err error) {
 
 // Files changes the orders and notes of one directory.
 //
-// Changes take no lock in the directory. Of two changes to a note at the same moment one may be undone, which leaves an
-// older note.
-type Files struct {
-	FS   fsys.FS
-	Turn *Turn
-}
-
-// Turn lets the calls of Keep that share it run one after the other, so that none undoes the names of another. The zero
-// value is ready for use.
-type Turn struct {
-	once  sync.Once
-	taken chan struct{}
-}
-
-func (t *Turn) take() (release func()) {
-	t.once.Do(func() { t.taken = make(chan struct{}, 1) })
-	t.taken <- struct{}{}
-	return func() { <-t.taken }
-}
+// Calls of Keep for one server take turns, also between processes. Other changes take no lock. Of two changes to a note
+// at the same moment one may be undone, which leaves an older note.
+type Files struct{ FS fsys.FS }
 
 // Keep adds an order to the one that the store has for that server. It writes an unchanged order too: the call that
 // wrote it may have failed or died before the order was durable.
 func (f Files) Keep(o Order) error {
-	defer f.Turn.take()()
-	key := keyOf(o.Server)
-	was, found := notes.Read[Order](f.FS, notes.SendPrefix+key)
-	exists, err := f.has(notes.SendPrefix + key)
-	switch {
-	case err != nil:
-		return err
-	case !exists:
-		if err := f.remove(notes.SentPrefix + key); err != nil { // a note that came late for an earlier order
-			return err
+	name := notes.SendPrefix + keyOf(o.Server)
+	unlock, err := fsys.LockEdits(f.FS, name)
+	if err == nil {
+		err = errors.Join(f.add(o), unlock())
+	}
+	if errors.Is(err, fsys.ErrNoSpace) { // a full store has to send to get room
+		if was, found := notes.Read[Order](f.FS, name); found && was.Same(o.with(was)) {
+			return f.FS.SyncDir(".")
 		}
-	case !found || o.Names == nil || was.Names == nil:
-		o.Names = nil
-	default:
-		o.Names = append(slices.Clone(o.Names), was.Names...)
-	}
-	if o.Names != nil {
-		o.Names = slices.Compact(append([]string{}, slices.Sorted(slices.Values(o.Names))...))
-	}
-	o.SinceMs = cmp.Or(was.SinceMs, o.SinceMs)
-	err = f.write(notes.SendPrefix+key, o)
-	if errors.Is(err, fsys.ErrNoSpace) && found && o.Same(&was) { // a full store has to send to get room
-		return f.FS.SyncDir(".")
 	}
 	return err
+}
+
+// add writes an order together with the one that exists.
+func (f Files) add(o Order) error {
+	key := keyOf(o.Server)
+	was, _ := notes.Read[Order](f.FS, notes.SendPrefix+key) // a damaged order is for all streams
+	exists, err := f.has(notes.SendPrefix + key)
+	if err == nil && !exists {
+		was = o
+		err = f.remove(notes.SentPrefix + key) // a note that came late for an earlier order
+	}
+	if err != nil {
+		return err
+	}
+	return f.write(notes.SendPrefix+key, o.with(was))
 }
 
 // Change rewrites the note of a server.

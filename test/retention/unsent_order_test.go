@@ -82,10 +82,16 @@ func TestOrdersThatCannotBeListedTwiceInARowKeepEverything(t *testing.T) {
 func TestOrdersAtTheSameMomentKeepTheNamesOfBoth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, s, st := keepingOne(t)
+		v, err := aof.Inspect(kit.Ctx, "memory", &aof.Options{FS: disk}) // as another process would
+		kit.Expect(t, "inspect", err, nil)
+		defer func() { kit.Expect(t, "close the view", v.Close(), nil) }()
 		goOn, kept := make(chan struct{}), make(chan error)
 		atFirst(disk, memfs.OpRemove, "send-", func() error { <-goOn; return nil })
-		for _, name := range []string{"y", "s"} {
-			go func() { kept <- s.Sending().Keep(centre, []string{name}) }()
+		for _, to := range []struct {
+			*aof.Sending
+			name string
+		}{{v.Sending(), "y"}, {s.Sending(), "s"}} {
+			go func() { kept <- to.Keep(centre, []string{to.name}) }()
 			synctest.Wait()
 		}
 		close(goOn)
@@ -96,16 +102,27 @@ func TestOrdersAtTheSameMomentKeepTheNamesOfBoth(t *testing.T) {
 	})
 }
 
+func TestAnOrderWithMoreNamesFailsOnAFullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, s, _ := keepingOne(t)
+		atFirst(disk, memfs.OpCreate, "send-", func() error { return fsys.ErrNoSpace })
+		if s.Sending().Keep("other", []string{"s"}) == nil {
+			t.Error("Keep has returned nil for a name that is in no order")
+		}
+	})
+}
+
 func TestAnOrderThatIsRepeatedAfterAFailureIsDurable(t *testing.T) {
-	for name, full := range map[string]bool{"with room": false, "on a full disk": true} {
+	refused := map[string][]memfs.OpKind{"with room": nil, "on a full disk": {memfs.OpCreate}, "no inode": {memfs.OpLock}}
+	for name, kinds := range refused {
 		kit.Run(t, name, func(t *testing.T) {
 			disk, s, _ := keepingOne(t)
 			atFirst(disk, memfs.OpSyncDir, ".", func() error { return memfs.ErrIO })
 			if s.Sending().Keep(centre, nil) == nil {
 				t.Fatal("Keep has ignored a failed sync")
 			}
-			if full {
-				atFirst(disk, memfs.OpCreate, "send-", func() error { return fsys.ErrNoSpace })
+			for _, kind := range kinds {
+				atFirst(disk, kind, "send-", func() error { return fsys.ErrNoSpace })
 			}
 			kit.Expect(t, "keep again", s.Sending().Keep(centre, nil), nil)
 			for seed := range uint64(20) {
