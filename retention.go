@@ -138,7 +138,7 @@ func (s *Store) PlanRetention(ctx context.Context) (RetentionPlan, error) {
 // RetentionRun configures a call of RunRetention.
 type RetentionRun struct {
 	// Confirmed says that the clock is right, so that everything due by age may be trimmed, however
-	// much that is.
+	// much that is. It does not confirm a limit that is set after the run has begun.
 	Confirmed bool
 }
 

@@ -96,11 +96,12 @@ func (n *newer) add(ordinal uint32, l newLimit) {
 }
 
 // since is when a stream got a limit that is new, by what the clock of now would have said then; 0 if it has none.
-func (r *Retainer) since(ordinal uint32, now moment) int64 {
+// A run that is confirmed stands for the limits that were set before it began.
+func (r *Retainer) since(ordinal uint32, now moment, confirmed bool) int64 {
 	r.known.Lock()
 	defer r.known.Unlock()
 	l, is := r.known.newer[ordinal]
-	if !is {
+	if !is || confirmed && !l.at.After(now.at) {
 		return 0
 	}
 	return now.wall - now.at.Sub(l.at).Milliseconds()

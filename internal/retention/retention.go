@@ -13,6 +13,7 @@ import (
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/tier/warm"
+	"github.com/aof2/aof/internal/unsent"
 )
 
 // Config says how much streams keep that have no limits of their own.
@@ -228,12 +229,35 @@ func (r *Retainer) look(confirmed bool) (Plan, moment) {
 		if g.Earlier = r.known.earlier; g.Earlier.Back > 0 {
 			g.Earlier.Measured = g.Earlier.Measured.with(r.known.counting.mark(&g.Earlier.Measured, now))
 		}
-		g.Since = func(ordinal uint32) int64 { return r.since(ordinal, now) }
 	}
+	g.Since = func(ordinal uint32) int64 { return r.since(ordinal, now, confirmed) }
 	r.known.Unlock()
-	plan := r.planSent(g, now)
+	plan := r.planFresh(g, now)
 	now.open = max(now.file, r.Journal.OpenID())
 	return plan, now
+}
+
+// planTries is how often a plan is made while the orders change or cannot be read.
+const planTries = 3
+
+// planFresh returns a plan whose trims the present orders and the present clock allow. An order can come while the plan
+// is made, and the clock can be put back. The plan may then have records that were appended afterwards, and it is made
+// again.
+func (r *Retainer) planFresh(g Guard, now moment) Plan {
+	for range planTries {
+		current := g.KeepUnsent(r.FS, unsent.Log{Journal: r.Journal, Ledger: r.Ledger})
+		plan := Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
+		if len(plan.Expiries) == 0 {
+			return plan
+		}
+		if wall := r.NowMs(); wall < now.wall-clockSlack.Milliseconds() {
+			now.wall = wall
+		} else if current() {
+			return plan
+		}
+	}
+	g.Safe = nothingSafe // the plan then asks for another look
+	return Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
 }
 
 // Of says what is due in a store, or in what somebody sees of one. Bytes of

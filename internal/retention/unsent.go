@@ -37,23 +37,6 @@ func (g *Guard) KeepUnsent(fsy fsys.FS, log unsent.Log) (current func() bool) {
 
 func nothingSafe(*catalog.StreamState) (uint64, string) { return 0, "" }
 
-// planTries is how often a plan is made while the orders change or cannot be read.
-const planTries = 3
-
-// planSent returns a plan that trims no unsent record. No lock covers the orders, so an order can come while the plan
-// is made. The plan may then have records that were appended after that order, and it is made again.
-func (r *Retainer) planSent(g Guard, now moment) Plan {
-	for range planTries {
-		current := g.KeepUnsent(r.FS, unsent.Log{Journal: r.Journal, Ledger: r.Ledger})
-		plan := Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
-		if len(plan.Expiries) == 0 || current() {
-			return plan
-		}
-	}
-	g.Safe = nothingSafe // the plan then asks for another look
-	return Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
-}
-
 func (g *Guard) safe(s *catalog.StreamState) (seq uint64, server string) {
 	if g.Safe == nil {
 		return math.MaxUint64, ""

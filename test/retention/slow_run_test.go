@@ -1,0 +1,76 @@
+package retention_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/fsys/memfs"
+	"github.com/aof2/aof/test/kit"
+)
+
+// heldUpRun begins RunRetention, and holds it up after it has read the clock and before it looks at the streams. finish
+// lets it go on, and returns its result.
+func heldUpRun(t *testing.T, disk *memfs.Mem, s *aof.Store, r aof.RetentionRun) (finish func() aof.RetentionPlan) {
+	t.Helper()
+	synctest.Wait()
+	goOn, ended := make(chan struct{}), make(chan error)
+	stopped := atFirst(disk, memfs.OpList, ".", func() error { <-goOn; return nil })
+	var plan aof.RetentionPlan
+	go func() {
+		var err error
+		plan, err = s.RunRetention(kit.Ctx, r)
+		ended <- err
+	}()
+	if synctest.Wait(); !stopped.Load() {
+		t.Fatal("the run has not listed the directory")
+	}
+	return func() aof.RetentionPlan {
+		close(goOn)
+		kit.Expect(t, "run", <-ended, nil)
+		return plan
+	}
+}
+
+func TestARunConfirmsNoLimitThatIsSetAfterItBegan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := memfs.New(1)
+		s := kit.OpenOn(t, disk, *keeping(30 * day))
+		defer func() { kit.Expect(t, "close", s.Close(), nil) }()
+		st := kit.Create(t, s, "s")
+		pieces(t, s, st, 4)
+		kit.PassTime(2 * time.Hour)
+		finish := heldUpRun(t, disk, s, aof.RetentionRun{Confirmed: true})
+		kit.PassTime(time.Second)
+		kit.Expect(t, "set", st.SetRetention(kit.Ctx, &aof.Retention{MaxAge: 30 * time.Minute}), nil)
+		if plan := finish(); plan.Records != 0 || plan.Held == nil {
+			t.Errorf("the run reports %+v", plan)
+		}
+		kit.PassTime(time.Minute)
+		expectHeld(t, s, st)
+		_, err := s.RunRetention(kit.Ctx, aof.RetentionRun{Confirmed: true})
+		kit.Expect(t, "the next run", err, nil)
+		expectExpired(t, s, st, 41)
+	})
+}
+
+// The limit in records still counts in that run.
+func TestARunKeepsWhatWasAppendedAfterTheClockWasPutBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, disk := keeping(day), memfs.New(1)
+		o.RetentionShare, o.RetentionManual, o.Retention.MaxRecords = 1, true, 20
+		var ahead atomic.Int64
+		o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+		s := kit.OpenOn(t, disk, *o)
+		defer func() { kit.Expect(t, "close", s.Close(), nil) }()
+		st := kit.Create(t, s, "s")
+		ahead.Store(int64(365 * day))
+		finish := heldUpRun(t, disk, s, aof.RetentionRun{})
+		ahead.Store(0)
+		pieces(t, s, st, 3)
+		finish()
+		expectFirst(t, st, 11)
+	})
+}
