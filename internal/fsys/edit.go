@@ -69,8 +69,13 @@ func LockEdits(fsy FS, name string) (unlock func() error, err error) {
 				return held.Close()
 			}, nil
 		}
-		if !errors.Is(err, ErrLocked) && !errors.Is(err, errMoved) || time.Now().After(end) {
+		// Root makes the file and then gives it away, and may have been killed in between.
+		foreign := errors.Is(err, fs.ErrPermission) && fsy.Remove(lock) == nil
+		if !foreign && !errors.Is(err, ErrLocked) && !errors.Is(err, errMoved) {
 			return nil, err
+		}
+		if time.Now().After(end) {
+			return nil, fmt.Errorf("another change of %s has not ended within %s: %w", name, editWait, err)
 		}
 		time.Sleep(editPause) // there is no notification when a lock is released
 	}

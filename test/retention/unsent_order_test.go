@@ -1,6 +1,7 @@
 package retention_test
 
 import (
+	"io/fs"
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
@@ -99,6 +100,33 @@ func TestOrdersAtTheSameMomentKeepTheNamesOfBoth(t *testing.T) {
 		kit.Expect(t, "the other keep", <-kept, nil)
 		pieces(t, s, st, 4)
 		expectSoon(t, st, 1)
+	})
+}
+
+func TestKeepRemovesALockThatRootHasLeftBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, s, _ := keepingOne(t)
+		var lock string
+		disk.SetHook(func(op *memfs.Op) error {
+			if op.Kind == memfs.OpRemove && strings.HasSuffix(op.Name, fsys.LockSuffix) {
+				lock = op.Name
+				return memfs.ErrIO
+			}
+			return nil
+		})
+		kit.Expect(t, "keep that leaves its lock", s.Sending().Keep(centre, nil), nil)
+		removed := false
+		disk.SetHook(func(op *memfs.Op) error {
+			if op.Name == lock && !removed {
+				if removed = op.Kind == memfs.OpRemove; !removed {
+					return fs.ErrPermission
+				}
+			}
+			return nil
+		})
+		if kit.Expect(t, "keep", s.Sending().Keep(centre, nil), nil); !removed {
+			t.Errorf("%q was not removed", lock)
+		}
 	})
 }
 
