@@ -101,7 +101,7 @@ func (r *Retainer) since(ordinal uint32, now moment, confirmed bool) int64 {
 	r.known.Lock()
 	defer r.known.Unlock()
 	l, is := r.known.newer[ordinal]
-	if !is || confirmed && !l.at.After(now.at) {
+	if !is || confirmed && !l.at.After(now.asked) {
 		return 0
 	}
 	return now.wall - now.at.Sub(l.at).Milliseconds()
@@ -109,5 +109,5 @@ func (r *Retainer) since(ordinal uint32, now moment, confirmed bool) int64 {
 
 // confirmed lets go of the limits that were new at a time: what they made due has been confirmed.
 func (n newer) confirmed(now moment) {
-	maps.DeleteFunc(n, func(_ uint32, l newLimit) bool { return !l.at.After(now.at) })
+	maps.DeleteFunc(n, func(_ uint32, l newLimit) bool { return !l.at.After(now.asked) })
 }

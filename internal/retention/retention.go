@@ -208,10 +208,34 @@ type moment struct {
 	back   int64  // how far the clock went back between two appends, at most
 	wall   int64
 	at     time.Time
+	asked  time.Time // when the first try of this look began
 }
 
+// planTries is how often a plan is made while the orders or the clock change, or the orders cannot be read.
+const planTries = 3
+
+// look returns a plan whose trims the present orders and the present clock allow. An order can come while the plan is
+// made, and the clock can be put back. The plan may then have records that were appended afterwards, and it is made
+// again.
 func (r *Retainer) look(confirmed bool) (Plan, moment) {
-	now := moment{at: time.Now(), wall: r.NowMs(), back: r.Journal.Stats().Back}
+	asked := time.Now()
+	for try := 1; ; try++ {
+		g, now := r.guard(confirmed, asked)
+		current := g.KeepUnsent(r.FS, unsent.Log{Journal: r.Journal, Ledger: r.Ledger})
+		if try > planTries {
+			g.Safe = nothingSafe // the plan then trims nothing, and asks for another look
+		}
+		plan := Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
+		if len(plan.Expiries) == 0 || current() && r.NowMs() >= now.wall {
+			now.open = max(now.file, r.Journal.OpenID())
+			return plan, now
+		}
+	}
+}
+
+// guard reads the clock, and returns what is known against that reading.
+func (r *Retainer) guard(confirmed bool, asked time.Time) (Guard, moment) {
+	now := moment{asked: asked, at: time.Now(), wall: r.NowMs(), back: r.Journal.Stats().Back}
 	now.file, _ = r.Journal.OldestUnsealed()
 	// The catalog shows a decision at once, but the records accepted before it show only when they are durable. So the
 	// look counts for durable decisions only.
@@ -232,32 +256,7 @@ func (r *Retainer) look(confirmed bool) (Plan, moment) {
 	}
 	g.Since = func(ordinal uint32) int64 { return r.since(ordinal, now, confirmed) }
 	r.known.Unlock()
-	plan := r.planFresh(g, now)
-	now.open = max(now.file, r.Journal.OpenID())
-	return plan, now
-}
-
-// planTries is how often a plan is made while the orders change or cannot be read.
-const planTries = 3
-
-// planFresh returns a plan whose trims the present orders and the present clock allow. An order can come while the plan
-// is made, and the clock can be put back. The plan may then have records that were appended afterwards, and it is made
-// again.
-func (r *Retainer) planFresh(g Guard, now moment) Plan {
-	for range planTries {
-		current := g.KeepUnsent(r.FS, unsent.Log{Journal: r.Journal, Ledger: r.Ledger})
-		plan := Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
-		if len(plan.Expiries) == 0 {
-			return plan
-		}
-		if wall := r.NowMs(); wall < now.wall-clockSlack.Milliseconds() {
-			now.wall = wall
-		} else if current() {
-			return plan
-		}
-	}
-	g.Safe = nothingSafe // the plan then asks for another look
-	return Of(r.Ledger, r.Journal, r.Warm, r.Limits, now.wall, g, now.stored)
+	return g, now
 }
 
 // Of says what is due in a store, or in what somebody sees of one. Bytes of

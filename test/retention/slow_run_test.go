@@ -56,21 +56,51 @@ func TestARunConfirmsNoLimitThatIsSetAfterItBegan(t *testing.T) {
 	})
 }
 
+// withClock returns a store that trims only in runs, and by how much its clock is ahead.
+func withClock(t *testing.T, disk *memfs.Mem, o *aof.Options) (s *aof.Store, ahead *atomic.Int64) {
+	t.Helper()
+	ahead = new(atomic.Int64)
+	o.RetentionManual = true
+	o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	s = kit.OpenOn(t, disk, *o)
+	t.Cleanup(func() { kit.Expect(t, "close", s.Close(), nil) })
+	return s, ahead
+}
+
 // The limit in records still counts in that run.
 func TestARunKeepsWhatWasAppendedAfterTheClockWasPutBack(t *testing.T) {
+	for _, step := range []time.Duration{50 * time.Second, 365 * day} {
+		kit.Run(t, step.String(), func(t *testing.T) {
+			o, disk := keeping(30*time.Second), memfs.New(1)
+			o.RetentionShare, o.Retention.MaxRecords = 1, 20
+			s, ahead := withClock(t, disk, o)
+			st := kit.Create(t, s, "s")
+			ahead.Store(int64(step))
+			finish := heldUpRun(t, disk, s, aof.RetentionRun{})
+			ahead.Store(0)
+			pieces(t, s, st, 3)
+			finish()
+			expectFirst(t, st, 11)
+		})
+	}
+}
+
+func TestAClockThatWasPutBackDuringARunIsNotTrustedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o, disk := keeping(day), memfs.New(1)
-		o.RetentionShare, o.RetentionManual, o.Retention.MaxRecords = 1, true, 20
-		var ahead atomic.Int64
-		o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-		s := kit.OpenOn(t, disk, *o)
-		defer func() { kit.Expect(t, "close", s.Close(), nil) }()
-		st := kit.Create(t, s, "s")
+		disk := memfs.New(1)
+		first := kit.OpenOn(t, disk, *keeping(30 * day))
+		hours(t, first, kit.Create(t, first, "s"), 4)
+		kit.Expect(t, "close", first.Close(), nil)
+		kit.PassTime(time.Hour)
+		s, ahead := withClock(t, disk, keeping(30*day))
 		ahead.Store(int64(365 * day))
 		finish := heldUpRun(t, disk, s, aof.RetentionRun{})
 		ahead.Store(0)
-		pieces(t, s, st, 3)
 		finish()
-		expectFirst(t, st, 11)
+		kit.PassTime(time.Hour)
+		ahead.Store(int64(365 * day))
+		_, err := s.RunRetention(kit.Ctx, aof.RetentionRun{})
+		kit.Expect(t, "the next run", err, nil)
+		expectFirst(t, kit.Stream(t, s, "s"), 1)
 	})
 }
