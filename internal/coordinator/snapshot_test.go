@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/snapshot"
 )
 
@@ -62,6 +64,32 @@ func TestNoFileWithoutRoomForASnapshot(t *testing.T) {
 		}
 	}
 	t.Error("appends are never refused")
+}
+
+// A snapshot that is taken just before a seal ends has all decisions, and still begins in the sealed file.
+func TestASnapshotFollowsOneThatBeginsInASealedFile(t *testing.T) {
+	s := open(t, memfs.New(1))
+	s.create("a")
+	s.roll()
+	f := s.j.Sealer.Rolled()
+	seal, err := s.j.Sealer.Seal(f, s.c.carried, func() {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.decide(catalog.Sealed{
+		File: f.ID, DataEnd: seal.DataEnd, Size: seal.Size, Checksum: seal.Checksum, IndexHash: seal.IndexHash,
+	}, ledger.Hooks{})
+	if err := s.c.save(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.j.Sealer.SealDecided(seal)
+	if st := s.c.state(everything, s.j.Changed().At()); !st.Unsaved {
+		t.Errorf("no snapshot is due, and the newest begins in file %d", s.c.snapshots.Kept().Newest)
+	}
+	s.settle()
+	if begins := s.c.snapshots.Kept().Newest; begins <= f.ID {
+		t.Errorf("the newest snapshot begins in file %d, and file %d is sealed", begins, f.ID)
+	}
 }
 
 func (s *store) check() *snapshot.Checked {

@@ -100,8 +100,10 @@ func (kp *keeper) gatherWorkers(s *State, seen uint64) {
 	s.StaleNames = kept.Since < kp.rewrites.Load()
 	s.OlderFile = kept.File
 	s.Behind -= min(s.Behind, kept.Last)
-	// A file that is still being sealed does not count.
-	s.Unsaved = s.LastFile != 0 && s.LastFile != s.Rolled && (!kept.Any || s.Behind > 0 && s.LastFile >= kept.Newest)
+	// A file that is still being sealed does not count. A snapshot needs the file in which it begins, also if it has all
+	// decisions.
+	needsSealed := s.LastFile >= kept.Newest && (s.Behind > 0 || kept.Newest != 0)
+	s.Unsaved = s.LastFile != 0 && s.LastFile != s.Rolled && (!kept.Any || needsSealed)
 	s.SaveFrees = kept.Few && s.LastFile != 0 && errors.Is(kp.mu.errs[Prepare], fsys.ErrNoSpace)
 	s.Rests = !kp.rested.IsZero() && !isPast(kp.rested)
 }
