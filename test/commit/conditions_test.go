@@ -228,7 +228,7 @@ func TestBadCommitsAreRefusedWithTheirCause(t *testing.T) {
 func TestACommitOfAThousandPartsTakesOneSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := aoftest.NewDisk(t)
-		s := d.Open(nil)
+		s := d.Open(&aof.Options{HotFileSize: 4 << 20}) // no file ends, because its seal would take a sync too
 		var parts []aof.Part
 		for i := range 1000 {
 			parts = append(parts, part(kit.StreamName(i), "x"))
@@ -237,6 +237,7 @@ func TestACommitOfAThousandPartsTakesOneSync(t *testing.T) {
 		synctest.Wait()
 		before := s.Stats().Syncs
 		commit(t, s, parts...)
+		synctest.Wait()
 		if syncs := s.Stats().Syncs - before; syncs != 1 {
 			t.Errorf("%d syncs", syncs)
 		}
