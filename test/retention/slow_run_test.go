@@ -45,6 +45,8 @@ func TestARunConfirmsNoLimitThatIsSetAfterItBegan(t *testing.T) {
 		finish := heldUpRun(t, disk, s, aof.RetentionRun{Confirmed: true})
 		kit.PassTime(time.Second)
 		kit.Expect(t, "set", st.SetRetention(kit.Ctx, &aof.Retention{MaxAge: 30 * time.Minute}), nil)
+		synctest.Wait()
+		atFirst(disk, memfs.OpList, ".", func() error { return memfs.ErrIO }) // so the run plans a second time
 		if plan := finish(); plan.Records != 0 || plan.Held == nil {
 			t.Errorf("the run reports %+v", plan)
 		}

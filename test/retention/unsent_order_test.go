@@ -103,6 +103,19 @@ func TestOrdersAtTheSameMomentKeepTheNamesOfBoth(t *testing.T) {
 	})
 }
 
+func TestKeepGivesUpBehindACallThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, s, _ := keepingOne(t)
+		goOn, kept := make(chan struct{}), make(chan error)
+		atFirst(disk, memfs.OpCreate, "send-", func() error { <-goOn; return nil })
+		go func() { kept <- s.Sending().Keep(centre, nil) }()
+		synctest.Wait()
+		kit.ExpectSays(t, "the second keep", s.Sending().Keep(centre, nil), fsys.ErrLocked, "has not ended within 10s")
+		close(goOn)
+		kit.Expect(t, "the first keep", <-kept, nil)
+	})
+}
+
 func TestKeepRemovesALockThatRootHasLeftBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, s, _ := keepingOne(t)
