@@ -92,7 +92,7 @@ func (a *app) execute(ctx context.Context, args []string) int {
 		}
 	}()
 	root := a.rootCommand()
-	root.SetArgs(args)
+	root.SetArgs(append([]string{}, args...)) // cobra replaces nil by the arguments of the process
 	root.SetIn(a.in)
 	root.SetOut(a.out)
 	root.SetErr(a.err)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 
@@ -143,5 +144,22 @@ func TestTopFollowsNoRedirect(t *testing.T) {
 	}
 	if r := run(t, u, "secret", "", "top"); r.code == exitDone || !strings.Contains(r.stderr, "leads to "+elsewhere.URL) {
 		t.Errorf("%+v", r)
+	}
+}
+
+// Without a command line, neither a request nor Run runs the arguments with which the process was started.
+func TestNoCommandLineIsNotThatOfTheProcess(t *testing.T) {
+	started := os.Args
+	defer func() { os.Args = started }()
+	os.Args = []string{"shop", "private"}
+	f := newFar(t, nil)
+	var far, near bytes.Buffer
+	code, err := aofhttp.RunAt(t.Context(), f.url, "read:orders", &aofhttp.Command{Out: io.Discard, Err: &far})
+	if said := far.String(); err != nil || code != exitUsage || !strings.HasPrefix(said, "aof: aof works only") {
+		t.Errorf("a request: exit code %d, %v; %s", code, err, said)
+	}
+	code = Run(nil, eof{}, io.Discard, &near)
+	if said := near.String(); code != exitUsage || !strings.Contains(said, "no verb was given") {
+		t.Errorf("Run: exit code %d; %s", code, said)
 	}
 }

@@ -125,7 +125,7 @@ func (a *app) admit(cmd *cobra.Command, args []string) error {
 	}
 	rule, known := awayRules[cmd.Name()]
 	if !known {
-		return usagef("run it there, or name a store on this machine with --dir", "aof %s works only on the machine of the store", cmd.Name())
+		return usagef("run it there, or name a store on this machine with --dir", "%s works only on the machine of the store", cmd.CommandPath())
 	}
 	if a.open != nil && a.caller == nil {
 		return admitPair(a, cmd) // the owner
