@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/aof2/aof"
@@ -216,8 +217,11 @@ func TestAnAnswerOfSomebodyElse(t *testing.T) {
 	}
 }
 
-// A wait that ends says why there was nothing but waiting, and that nothing happened.
-func TestAServerThatIsNotThere(t *testing.T) {
+// A wait that ends says why there was nothing but waiting, and that nothing happened. The sockets are real and the time
+// is virtual, so the deadline cannot pass before a connection has been refused.
+func TestAServerThatIsNotThere(t *testing.T) { synctest.Test(t, askAServerThatIsNotThere) }
+
+func askAServerThatIsNotThere(t *testing.T) {
 	s := serve(t)
 	s.stream("x")
 	c := s.client(nil)

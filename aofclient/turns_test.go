@@ -19,17 +19,30 @@ import (
 	"github.com/aof2/aof/test/kit/pipes"
 )
 
+// withPlaces serves a store in virtual time, to so many followers at once. It returns a client of aof and a plain one.
+func withPlaces(t *testing.T, store *aof.Store, places int) (*aofclient.Client, *http.Client) {
+	h, err := aofhttp.New(store, aofhttp.Options{Allow: aofhttp.Everybody, MaxLive: places})
+	check(t, err)
+	server := pipes.Serve(&http.Server{Handler: h, ReadHeaderTimeout: time.Second})
+	dial := func(context.Context, string, string) (net.Conn, error) { return server.Dial(), nil }
+	plain := &http.Client{Transport: &http.Transport{DialContext: dial}}
+	c, err := aofclient.New("http://store", &aofclient.Options{HTTP: plain})
+	check(t, err)
+	t.Cleanup(func() {
+		check(t, c.Close())
+		plain.CloseIdleConnections()
+		h.Drain()
+		server.Close(t)
+	})
+	return c, plain
+}
+
 // Where more streams are followed than the server lets follow at once, the records of each arrive, first those that there are and then the next.
 func TestWhoeverFollowsGetsATurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const streams, most, rounds = 7, 3, 3
 		store := aoftest.Memory(t, nil)
-		h, err := aofhttp.New(store, aofhttp.Options{Allow: aofhttp.Everybody, MaxLive: most})
-		check(t, err)
-		server := pipes.Serve(&http.Server{Handler: h, ReadHeaderTimeout: time.Second})
-		transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return server.Dial(), nil }}
-		c, err := aofclient.New("http://store", &aofclient.Options{HTTP: &http.Client{Transport: transport}})
-		check(t, err)
+		c, _ := withPlaces(t, store, most)
 		var all []*aof.Stream
 		appended := func(round int) {
 			for _, st := range all {
@@ -86,29 +99,26 @@ func TestWhoeverFollowsGetsATurn(t *testing.T) {
 		}
 		over()
 		readers.Wait()
-		check(t, c.Close())
-		transport.CloseIdleConnections()
-		h.Drain()
-		server.Close(t)
 	})
 }
 
 // Whoever waits for a place that nobody gives up is told what would help.
 func TestAWaitForAPlaceSaysWhatWouldHelp(t *testing.T) {
-	s := serve(t)
-	s.stream("x")
-	h, err := aofhttp.New(s.store, aofhttp.Options{Allow: aofhttp.Everybody, MaxLive: 1})
-	check(t, err)
-	s.instead(h.ServeHTTP)
-	defer h.Drain()
-	held, err := http.Get(s.url + "/v1/streams/x/records?follow=true") // curl and its like would not come back
-	check(t, err)
-	defer held.Body.Close()
-	ctx, done := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer done()
-	if _, err = s.client(nil).Stream("x").Reader(ctx, aof.ReaderOptions{}); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "max_followers") {
-		t.Errorf("%v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		store := aoftest.Memory(t, nil)
+		_, err := store.CreateStream(t.Context(), "x", nil)
+		check(t, err)
+		c, plain := withPlaces(t, store, 1)
+		held, err := plain.Get("http://store/v1/streams/x/records?follow=true") // curl and its like would not come back
+		check(t, err)
+		defer held.Body.Close()
+		ctx, done := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer done()
+		_, err = c.Stream("x").Reader(ctx, aof.ReaderOptions{})
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "max_followers") {
+			t.Errorf("%v", err)
+		}
+	})
 }
 
 // A reader that seeks gives up its place before it asks for another one, which may not be free.

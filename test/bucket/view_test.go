@@ -400,10 +400,10 @@ func TestClosingAViewEndsItsLookAtTheHead(t *testing.T) {
 	})
 }
 
-// manyStreams returns a bucket with one record in each of n streams.
+// manyStreams returns a bucket with one record in each of n streams, and no tail.
 func manyStreams(t testing.TB, n int) *objecttest.Memory {
 	bucket := objecttest.NewMemory()
-	s := aoftest.Memory(t, &aof.Options{HotFileSize: 4 << 20, Cold: bucket})
+	s := aoftest.Memory(t, &aof.Options{HotFileSize: 4 << 20, Cold: bucket, UploadEvery: aof.Forever})
 	kit.InParallel(n, func(i int) { kit.Fill(t, kit.Create(t, s, kit.StreamName(i)), 1, 20) })
 	kit.Expect(t, "upload", s.Upload(kit.Ctx), nil)
 	return bucket.Clone()
