@@ -92,6 +92,7 @@ type memo struct {
 	first    uint64
 	uploaded map[uint64]bool  // packs uploaded in this life whose uploads are not shipped yet
 	sending  uint64           // the pack that is being uploaded, 0 for none
+	repaired bool             // that pack was made whole on the disk since its upload began
 	lost     map[uint64]error // packs that cannot be read for their upload, and why
 	again    time.Time        // when lost packs that may be whole are retried, zero if there are none
 	recut    uint64           // the pack that is being cut again, 0 for none
@@ -205,7 +206,11 @@ func (s *shared) RemoveIfGivenUp(pack uint64) error {
 }
 
 // sends notes which pack is being uploaded, 0 for none.
-func (s *shared) sends(pack uint64) { note(&s.mu, &s.mu.sending, pack) }
+func (s *shared) sends(pack uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.sending, s.mu.repaired = pack, false
+}
 
 // withHead calls do, with retries, while it holds the token for the head: one goroutine at a time may use the head.
 func (s *shared) withHead(do func() error) error {

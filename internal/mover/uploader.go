@@ -109,6 +109,9 @@ func (u *uploader) unreadable(pack uint64, err error) error {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if u.mu.repaired { // the error is about the file before the repair, so the pack is tried again
+		return &passedError{err}
+	}
 	if u.mu.lost[pack] = err; isPassing(err) && u.mu.again.IsZero() {
 		u.mu.again = time.Now().Add(unreadAgain)
 	}

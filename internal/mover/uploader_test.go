@@ -1,0 +1,23 @@
+package mover
+
+import (
+	"testing"
+
+	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/tier/cold"
+)
+
+// The cutter may have repaired a pack before the upload that met the damage has ended. The pack is not skipped then.
+func TestAPackIsSkippedUnlessItWasRepairedDuringItsUpload(t *testing.T) {
+	m := bare(&Bucket{Packs: &cold.Tier{}}) // the files of its packs are missing
+	for _, repaired := range []uint64{3, 4} {
+		m.sends(3)
+		m.IsBack(repaired)
+		if _, err := m.uploader.put(3, catalog.PackFile{}); err == nil {
+			t.Fatal("a pack without a file was put")
+		}
+		if lost := m.Lost(3); (lost == nil) != (repaired == 3) {
+			t.Errorf("after a repair of pack %d, the reason to skip pack 3 is %v", repaired, lost)
+		}
+	}
+}
