@@ -139,7 +139,7 @@ func (cs *Copies) judgeLocked(at catalog.Location, pack uint64) Verdict {
 		return doubted
 	case !cs.Bucket.Packs.Sound(pack):
 		return damaged
-	case bucket == untold, cs.mu.uploaded[pack]:
+	case bucket == untold, cs.mu.uploaded[pack] != 0:
 		return untold
 	case cs.mu.hydrate.pack == pack:
 		return coming

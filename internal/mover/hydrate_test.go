@@ -68,7 +68,7 @@ func TestWhoGoesForWhom(t *testing.T) {
 		},
 		{
 			name: "nor what the bucket was not told of, or is just coming", set: func(m *Mover) {
-				m.mu.uploaded[3] = true
+				m.mu.uploaded[3] = 1
 				m.mu.hydrate.pack = 2
 			},
 			cut: []uint64{4, 5}, ask: []uint64{4, 5}, usage: []uint64{4, 5},
@@ -129,7 +129,7 @@ func TestWhatIsAskedToGo(t *testing.T) {
 		t.Errorf("%d goes before the bucket was looked at", got)
 	}
 	m.mu.looked = true
-	m.mu.uploaded[5] = true
+	m.mu.uploaded[5] = 1
 	if got := m.requested(cat); got != 0 || m.toConfirm(cat) != 3 {
 		t.Errorf("%d goes before the bucket was asked for it, which is asked for %d", got, m.toConfirm(cat))
 	}
@@ -171,7 +171,7 @@ func TestWhenACopyMayGo(t *testing.T) {
 			objectUnanswered, false,
 		},
 		{"the pack is just coming", func(m *Mover) { m.mu.hydrate.pack = 3 }, coming, false},
-		{"put, and not told", func(m *Mover) { m.mu.uploaded[3] = true }, untold, false},
+		{"put, and not told", func(m *Mover) { m.mu.uploaded[3] = 1 }, untold, false},
 		{"not told of all", func(m *Mover) { m.mu.behind = true }, untold, false},
 		{"not looked at", func(m *Mover) { m.mu.looked = false }, unlooked, false},
 		{"it is somebody else's", func(m *Mover) { m.mu.fenced = errStill }, taken, false},

@@ -29,7 +29,7 @@ func TestWhenPacksMayBeMergedInTheBucket(t *testing.T) {
 		{"the bucket was not taken in this life", func(m *Mover) { m.mu.claimed = false }, false},
 		{"it is somebody else's", func(m *Mover) { m.mu.fenced = errStill }, false},
 		{"it was not looked at", func(m *Mover) { m.mu.looked = false }, false},
-		{"it was not told of a pack", func(m *Mover) { m.mu.uploaded[5] = true }, false},
+		{"it was not told of a pack", func(m *Mover) { m.mu.uploaded[5] = 1 }, false},
 		{"it is away", func(m *Mover) { m.mu.errs[Ship] = errStill }, false},
 	} {
 		m := bare(&Bucket{Packs: &cold.Tier{}})

@@ -90,17 +90,17 @@ type memo struct {
 	behind   bool             // not every upload of earlier lives was shipped
 	// packs with records of hot files below this one are uploaded before the next ship, 0 for none
 	first    uint64
-	uploaded map[uint64]bool  // packs uploaded in this life whose uploads are not shipped yet
-	sending  uint64           // the pack that is being uploaded, 0 for none
-	repaired bool             // that pack was made whole on the disk since its upload began
-	lost     map[uint64]error // packs that cannot be read for their upload, and why
-	again    time.Time        // when lost packs that may be whole are retried, zero if there are none
-	recut    uint64           // the pack that is being cut again, 0 for none
-	yields   map[uint64]bool  // hot files that may be removed although their packs lack records: see LetGo
-	merges   uint64           // the pack that is being merged in the bucket, 0 for none
-	hurried  int              // how many callers wait for retired objects to be empty or erased
-	emptied  map[uint64]bool  // dropped packs whose objects were to be emptied, and whether they were
-	probed   bool             // the bucket has passed the probe
+	uploaded map[uint64]uint64 // the uploads of this life that are not shipped yet: by pack, the seq of the decision
+	sending  uint64            // the pack that is being uploaded, 0 for none
+	repaired bool              // that pack was made whole on the disk since its upload began
+	lost     map[uint64]error  // packs that cannot be read for their upload, and why
+	again    time.Time         // when lost packs that may be whole are retried, zero if there are none
+	recut    uint64            // the pack that is being cut again, 0 for none
+	yields   map[uint64]bool   // hot files that may be removed although their packs lack records: see LetGo
+	merges   uint64            // the pack that is being merged in the bucket, 0 for none
+	hurried  int               // how many callers wait for retired objects to be empty or erased
+	emptied  map[uint64]bool   // dropped packs whose objects were to be emptied, and whether they were
+	probed   bool              // the bucket has passed the probe
 	claimed  bool
 	fenced   error
 	errs     [moves]error   // of the last move of each kind
@@ -125,7 +125,8 @@ func note[T comparable](n *memo, at *T, says T) (news bool) {
 
 func newShared(cfg Config) *shared {
 	s := &shared{Config: cfg, head: make(chan struct{}, 1)}
-	s.mu.uploaded, s.mu.lost, s.mu.emptied, s.mu.yields = map[uint64]bool{}, map[uint64]error{}, map[uint64]bool{}, map[uint64]bool{}
+	s.mu.uploaded, s.mu.lost = map[uint64]uint64{}, map[uint64]error{}
+	s.mu.emptied, s.mu.yields = map[uint64]bool{}, map[uint64]bool{}
 	s.mu.hydrate.vain = map[uint64]time.Time{}
 	s.mu.confirm = newConfirmations()
 	if b := cfg.Bucket; b != nil {

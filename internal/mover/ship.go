@@ -76,7 +76,6 @@ func (cs *Copies) owesLocked(c *catalog.Catalog) uint64 { return max(c.Owed(), c
 // would know more than the store itself.
 func (o *owner) ship() error {
 	o.Bucket.Head.Lacks(o.Copies.missing())
-	uploads := o.decided() // this ship includes them
 	cat, at, err := o.tells(o.taking)
 	if err != nil {
 		return err
@@ -99,9 +98,6 @@ func (o *owner) ship() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.toldLocked(cat)
-	for _, pack := range uploads {
-		delete(o.mu.uploaded, pack)
-	}
 	return nil
 }
 
@@ -110,20 +106,6 @@ func (o *owner) renews() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return len(o.beforeLocked()) > 0 || o.Bucket.Head.State().Lost()
-}
-
-// decided returns the packs whose uploads are decided and not shipped yet.
-func (o *owner) decided() (packs []uint64) {
-	o.Ledger.Read(func(c *catalog.Catalog) {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		for pack := range o.mu.uploaded {
-			if _, known := c.PackFile(pack); !known || c.Location(pack).Uploaded {
-				packs = append(packs, pack)
-			}
-		}
-	})
-	return packs
 }
 
 // UploadFirst has the packs with records of hot files before below uploaded before the next ship. Otherwise the bucket

@@ -3,6 +3,7 @@ package mover
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/tail"
@@ -95,6 +96,7 @@ func (o *owner) tells(claim uint64) (*catalog.Catalog, catalog.Position, error) 
 func (o *owner) toldLocked(cat *catalog.Catalog) {
 	o.mu.shipped, o.mu.told, o.mu.behind = cat.LastSeq(), cat, false
 	o.mu.toldOpen = o.telling
+	maps.DeleteFunc(o.mu.uploaded, func(_, seq uint64) bool { return seq <= o.mu.shipped })
 	head := o.Bucket.Head.State().Head
 	o.Tail.Told(&head)
 }

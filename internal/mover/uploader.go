@@ -49,11 +49,7 @@ func (u *uploader) upload(pack uint64) (string, error) {
 	if gone || err != nil {
 		return "", err
 	}
-	u.mu.Lock()
-	u.mu.uploaded[pack] = true // before the decision, so that the upload is never taken for shipped
-	u.Copies.hasLocked(pack)
-	u.mu.Unlock()
-	err = u.decide(func(c *catalog.Catalog) (catalog.Decision, error) { return catalog.Uploaded{Pack: pack}, nil })
+	err = u.decide(func(c *catalog.Catalog) (catalog.Decision, error) { return u.uploaded(c, pack) })
 	if errors.As(err, &illegal) {
 		return "", nil // dropped since
 	}
@@ -61,6 +57,20 @@ func (u *uploader) upload(pack uint64) (string, error) {
 		return "", fmt.Errorf("decide that pack %d has been uploaded: %w", pack, err)
 	}
 	return fmt.Sprintf("pack %d is %s, %d bytes", pack, cold.Key(state.Claim, pack), state.Size), nil
+}
+
+// uploaded makes the decision that a pack has its object. It notes the upload before the catalog shows it, so that the
+// upload is never taken for shipped.
+func (u *uploader) uploaded(c *catalog.Catalog, pack uint64) (catalog.Decision, error) {
+	d := catalog.Uploaded{Pack: pack}
+	if err := c.Check(d); err != nil {
+		return nil, err
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.mu.uploaded[pack] = c.LastSeq() + 1
+	u.Copies.hasLocked(pack)
+	return d, nil
 }
 
 // uploadAgain replaces the object of a pack: the same bytes under the same key, as after a crash. It first checks that

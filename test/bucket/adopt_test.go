@@ -1,6 +1,7 @@
 package bucket_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -64,6 +65,27 @@ func TestAdoptBucketErasesWhatWasKeptForTheOtherCopy(t *testing.T) {
 		kit.Expect(t, "adopt", s.AdoptBucket(kit.Ctx), nil)
 		if kit.PassTime(time.Hour); slices.ContainsFunc(bucket.Keys(), isPack) {
 			t.Errorf("the bucket still has %v", bucket.Keys())
+		}
+	})
+}
+
+// An adoption tells the bucket of every upload, so no pack stays on the disk to wait for another ship.
+func TestAnAdoptionShipsTheUploadThatWasFenced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket, o := kit.WithBucket()
+		_, s, st := kit.Active(t, o)
+		upload(t, s, 20, 800)
+		disk, _ := kit.Restored(t, bucket)
+		other := disk.Open(kit.Cold(bucket))
+		upload(t, other, 1, 800)
+		kit.Expect(t, "close", other.Close(), nil)
+		kit.Fill(t, st, 1, 800)
+		kit.Expect(t, "upload", s.Upload(kit.Ctx), aof.ErrFenced)
+		kit.Expect(t, "adopt", s.AdoptBucket(kit.Ctx), nil)
+		ctx, cancel := context.WithTimeout(kit.Ctx, time.Minute)
+		defer cancel()
+		if rep, err := s.Evict(ctx); err != nil || len(rep.Kept) > 0 {
+			t.Errorf("%+v, %v", rep, err)
 		}
 	})
 }
