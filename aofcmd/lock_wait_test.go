@@ -3,6 +3,7 @@ package aofcmd
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -183,6 +184,19 @@ func TestAWaitForTheLockEnds(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAServerSaysAtOnceThatItWaitsForTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		defer func(d time.Duration) { quietWait = d }(quietWait)
+		quietWait = time.Second
+		var stderr strings.Builder
+		a := &app{err: &stderr, lockWait: quietWait / 2, log: slog.New(slog.NewTextHandler(&stderr, nil))}
+		err := a.patiently(t.Context(), func() error { return aof.ErrLocked })
+		if !errors.Is(err, aof.ErrLocked) || !strings.Contains(stderr.String(), "Waiting up to 500ms for it") {
+			t.Errorf("%v, and it says %q", err, &stderr)
+		}
+	})
 }
 
 func TestWhoWaitedInVainIsToldOfALongerWait(t *testing.T) {

@@ -334,7 +334,7 @@ func TestASecondServerSaysWhoIsFirst(t *testing.T) {
 	c := newCLI(t)
 	s := c.serve()
 	c.fails(exitUnavailable, []string{"another program listens on " + s.Address + ". Waiting up to 100ms for it"}, "serve", "--listen", s.Address, "--lock-wait", "100ms")
-	c.fails(exitUnavailable, []string{"locked", ". Waiting up to 100ms for it"}, "serve", "--listen", "127.0.0.1:0", "--lock-wait", "100ms")
+	c.fails(exitUnavailable, []string{"locked", "is in use by pid"}, "serve", "--listen", "127.0.0.1:0", "--lock-wait", "100ms")
 	next := make(chan *served, 1)
 	go func() { next <- c.serve("--listen", s.Address, "--lock-wait", "30s") }() // it follows when the first has ended
 	if code := s.stop(); code != exitDone {
