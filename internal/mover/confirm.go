@@ -10,6 +10,7 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/locator"
+	"github.com/aof2/aof/internal/pace"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/object"
@@ -110,6 +111,19 @@ func (cs *Copies) doubtedLocked(c *catalog.Catalog) uint64 {
 	return 0
 }
 
+// asksAgainAt is the first time after since at which a skipped pack whose object is in doubt may be confirmed, zero for
+// none.
+func (cs *Copies) asksAgainAt(since time.Time) (at time.Time) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for _, pack := range cs.Bucket.Packs.Doubted() {
+		if until := cs.mu.confirm.skipUntil[pack]; until.After(since) {
+			at = pace.Earliest(at, until)
+		}
+	}
+	return at
+}
+
 // lacksLocked reports whether the bucket lacks objects that have to be uploaded again before the next ship. If packs
 // were merged, the pack that replaced them is uploaded instead.
 func (cs *Copies) lacksLocked(c *catalog.Catalog) bool {
@@ -190,6 +204,16 @@ func (cs *Copies) confirm(pack uint64) (detail string, err error) {
 	if state.Uploaded {
 		err = cs.Bucket.Packs.Has(cs.ctx, locator.Object(pack, state))
 	}
+	cs.Ledger.Read(func(c *catalog.Catalog) {
+		now, _ := c.PackFile(pack)
+		state.Evicted = now.Evicted // the pack may have been cut again during the request
+		detail, err = cs.answered(pack, state, asks, err)
+	})
+	return detail, err
+}
+
+// answered notes the result of a confirm. asks is the count of requests for a retry when the confirm began.
+func (cs *Copies) answered(pack uint64, state catalog.PackFile, asks uint64, err error) (detail string, _ error) {
 	gone := errors.Is(err, cold.ErrMissing)
 	cs.mu.Lock()
 	defer cs.mu.Unlock()

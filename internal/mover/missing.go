@@ -14,7 +14,7 @@ import (
 // Restock has missing objects uploaded again. It returns those whose records are nowhere on the disk, neither in a pack
 // nor in a hot file.
 func (cs *Copies) Restock(missing []cold.Missing) (nowhere []cold.Missing) {
-	var here, hot []uint64
+	var here []uint64
 	cs.Ledger.Read(func(c *catalog.Catalog) {
 		for _, o := range missing {
 			f, known := c.PackFile(o.ID)
@@ -28,7 +28,9 @@ func (cs *Copies) Restock(missing []cold.Missing) (nowhere []cold.Missing) {
 			}
 			cs.Bucket.Packs.Judge(o.ID, false) // so that the pack stays, or is cut again
 			if f.Evicted {
-				hot = append(hot, o.ID)
+				cs.mu.Lock() // inside the ledger's mutex, so that the pack is not cut again before it is noted
+				cs.mu.lost[o.ID] = fmt.Errorf("%w: %w", packs.ErrDamaged, cold.ErrMissing)
+				cs.mu.Unlock()
 			} else {
 				here = append(here, o.ID)
 			}
@@ -38,9 +40,6 @@ func (cs *Copies) Restock(missing []cold.Missing) (nowhere []cold.Missing) {
 	defer cs.mu.Unlock()
 	for _, pack := range here {
 		cs.mu.confirm.again[pack] = true
-	}
-	for _, pack := range hot {
-		cs.mu.lost[pack] = fmt.Errorf("%w: %w", packs.ErrDamaged, cold.ErrMissing) // until it is cut again
 	}
 	cs.Wake()
 	return nowhere

@@ -154,6 +154,7 @@ func (m *Mover) work(p *porter) {
 			m.rest(owns, &r, acted, woken)
 			continue
 		}
+		r.planned = time.Now()
 		s := m.state(p, r.failed)
 		if owns && s.Claimed {
 			_ = m.Bucket.Home.Save() // if this fails, the next life begins its wait anew

@@ -19,6 +19,7 @@ type retries struct {
 	uploads bool // the goroutine is the uploader
 	failed  [moves]bool
 	pauses  int       // failures since the last success
+	planned time.Time // when the state for the last plan was gathered
 	tried   time.Time // when the last move was tried
 	again   time.Time // when failed moves are retried
 	soon    time.Time // the same, while appends find no room
@@ -93,6 +94,7 @@ func (m *Mover) looksAt(owns bool, r *retries) (at time.Time) {
 	if !owns {
 		return at
 	}
+	at = pace.Earliest(at, m.asksAgainAt(r.planned))
 	if m.owner.late.After(time.Now()) {
 		at = pace.Earliest(at, m.owner.late)
 	}

@@ -39,7 +39,7 @@ func (m *Mover) Tell() {
 	m.Ledger.Read(func(c *catalog.Catalog) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.mu.wanted = c.Changed()
+		m.mu.wanted = max(m.mu.wanted, c.Changed())
 	})
 	m.Wake()
 }

@@ -1,0 +1,69 @@
+package mover_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aof2/aof/internal/mover"
+	"github.com/aof2/aof/object/objecttest"
+	"github.com/aof2/aof/test/kit/livestore"
+)
+
+// slowDown makes each request take a second.
+func (s store) slowDown() {
+	s.bucket.SetScript(func(objecttest.Request) objecttest.Fault { return objecttest.Fault{Delay: time.Second} })
+}
+
+// One caller waits for all decisions to be shipped, and another asks for fewer.
+func TestTellTakesNothingBackFromTellAll(t *testing.T) {
+	withPacks(t, livestore.Options{}, func(t *testing.T, s store) {
+		s.Evict(1) // a decision that is not owed
+		livestore.Pass(time.Hour)
+		s.slowDown()
+		visited := make(chan error, 1)
+		go func() { visited <- s.Mover.Visit(t.Context()) }() // it keeps the owner busy
+		synctest.Wait()
+		s.Mover.TellAll()
+		goal := mover.Goal{File: s.Catalog().LastFile()}
+		s.Mover.Left(&goal, false)
+		s.Mover.Tell()
+		livestore.Pass(time.Minute)
+		if waiting, _ := s.Mover.Left(&goal, false); waiting || <-visited != nil {
+			t.Errorf("%d of %d decisions are shipped", s.Mover.Shipped(), s.Catalog().LastSeq())
+		}
+	})
+}
+
+// The bucket says that the object of an evicted pack is missing. By then the pack was cut again.
+func TestAPackThatComesBackDuringAConfirmIsUploadedAgain(t *testing.T) {
+	withPacks(t, livestore.Options{}, func(t *testing.T, s store) {
+		s.Evict(3)
+		livestore.Pass(2 * time.Hour)
+		s.deleteObject(t, 3)
+		s.slowDown()
+		s.Mover.MayRemove(s.Ledger.Location(3), 3) // as before its hot file is recycled
+		synctest.Wait()
+		s.Mover.Bucket.Packs.Judge(3, false) // as a read does
+		s.Journal.FilesMayBeFree()
+		if livestore.Pass(time.Minute); !s.has(3) {
+			t.Errorf("the bucket lacks the pack: %v", s.Mover.Lost(3))
+		}
+	})
+}
+
+// Nothing else happens in the store, so only the mover's own timer can bring the second question.
+func TestAMissingObjectIsAskedForAgainWhenTheBucketHasNotAnswered(t *testing.T) {
+	withPacks(t, livestore.Options{}, func(t *testing.T, s store) {
+		livestore.Pass(time.Hour)
+		s.deleteObject(t, 3)
+		s.goAway()
+		s.Mover.Bucket.Packs.Judge(3, false) // as a verification does
+		s.Mover.Wake()
+		livestore.Pass(10 * time.Minute)
+		s.bucket.SetScript(nil)
+		if livestore.Pass(10 * time.Minute); !s.has(3) {
+			t.Errorf("the bucket lacks the pack: %v", s.Mover.Lost(3))
+		}
+	})
+}
