@@ -321,8 +321,8 @@ func (w *verifying) cutFrom(ctx context.Context, file uint64) error {
 			continue
 		}
 		w.verified[p.ID] = true
-		whole := w.scouts.take(unit{pack: p.ID}).pack
-		read, err := w.locator.Verify(ctx, w.v, w.journal, p.ID, whole, w.remote, w.show)
+		ahead := w.scouts.take(unit{pack: p.ID}).pack
+		read, err := w.locator.Verify(ctx, w.v, w.journal, p.ID, ahead, w.remote, w.show)
 		if err := w.settled(err); err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package aofhttp_test
 
 import (
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -41,7 +40,6 @@ func (l *lives) damage() (found []wire.Finding) {
 
 // A pack that is cut again while the rest is verified is whole when the damage is told.
 func TestDamageThatWasMendedAtOnceIsNotTold(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // or packs are read before their turn, and this one could be whole then
 	synctest.Test(t, func(t *testing.T) {
 		l := begin(t)
 		l.cut()

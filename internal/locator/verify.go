@@ -19,10 +19,10 @@ import (
 // Verify holds a pack against every checksum there is: that of its bytes, those of
 // its frames, and those of the segments in it that anybody can still read. What does
 // not verify is the verifier's to report. Objects are read when remote says so; of a
-// pack that lies in its object alone nothing is read otherwise, and wasRead is false. whole is what Check has returned, nil if it was not asked.
-func (l *Locator) Verify(ctx context.Context, v *read.Verifier, j *journal.Journal, pack uint64, whole *Checked, remote bool, progress func(int64)) (wasRead bool, err error) {
+// pack that lies in its object alone nothing is read otherwise, and wasRead is false. ahead is what Check has returned, nil if it was not asked.
+func (l *Locator) Verify(ctx context.Context, v *read.Verifier, j *journal.Journal, pack uint64, ahead *Checked, remote bool, progress func(int64)) (wasRead bool, err error) {
 	c, known := l.check(v, j, pack)
-	c.whole = whole
+	c.ahead = ahead
 	if known && !c.state.Evicted {
 		there, err := c.local(ctx, progress)
 		for err == nil && !there && l.isHere(pack) { // another file has replaced it, and is whole
@@ -40,7 +40,7 @@ func (l *Locator) Verify(ctx context.Context, v *read.Verifier, j *journal.Journ
 	if !known {
 		return true, nil // dropped meanwhile
 	}
-	c.whole = nil
+	c.ahead = nil
 	if remote && c.state.Uploaded && l.Cold != nil {
 		if err = c.object(ctx, progress); errors.Is(err, read.ErrElsewhere) {
 			err = nil // another pack has the records by now, and is verified in its turn
@@ -76,20 +76,25 @@ func (l *Locator) check(v *read.Verifier, j *journal.Journal, pack uint64) (c *p
 	return c, known
 }
 
-// Checked is the segments of a pack on the local disk that was verified before its turn and is whole.
-type Checked struct{ segments map[uint32]*read.Checked }
+// Checked is what was found in a pack on the local disk before its turn. Damage is kept for the turn, because the store
+// may have repaired the pack by then.
+type Checked struct {
+	damage   []*packs.DamageError
+	err      error
+	segments map[uint32]*read.Checked // only of a pack that is whole
+}
 
-// Check verifies the copy of a pack on the local disk before its turn, as read.Verifier.Check does. It returns nil if anything is not as it
-// should be.
+// Check verifies the copy of a pack on the local disk before its turn, as read.Verifier.Check does. It returns nil if
+// the pack has to be read in its turn.
 func (l *Locator) Check(ctx context.Context, v *read.Verifier, j *journal.Journal, pack uint64, give func()) *Checked {
 	c, known := l.check(v, j, pack)
 	if !known || c.state.Evicted {
 		return nil
 	}
 	if damage, err := l.Warm.Verify(ctx, pack, give); err != nil || len(damage) > 0 {
-		return nil
+		return &Checked{damage: damage, err: err}
 	}
-	whole := &Checked{map[uint32]*read.Checked{}}
+	whole := &Checked{segments: map[uint32]*read.Checked{}}
 	for _, s := range c.state.Segments {
 		lane := j.Lane(s.Ordinal)
 		if lane == nil || !c.live[s.Ordinal] {
@@ -104,7 +109,7 @@ func (l *Locator) Check(ctx context.Context, v *read.Verifier, j *journal.Journa
 
 // packCheck is a pack while it is verified.
 type packCheck struct {
-	whole    *Checked // nil if that is not known
+	ahead    *Checked // nil if the pack was not read before its turn
 	locator  *Locator
 	verifier *read.Verifier
 	journal  *journal.Journal
@@ -116,10 +121,12 @@ type packCheck struct {
 
 // local verifies the copy on the local disk. there is false when it went meanwhile.
 func (c *packCheck) local(ctx context.Context, progress func(int64)) (there bool, err error) {
-	if c.whole != nil {
-		return c.segments(ctx, nil, progress, c.locator.OnDisk)
+	var damage []*packs.DamageError
+	if c.ahead != nil {
+		damage, err = c.ahead.damage, c.ahead.err
+	} else {
+		damage, err = c.locator.Warm.Verify(ctx, c.state.Pack, c.verifier.Give)
 	}
-	damage, err := c.locator.Warm.Verify(ctx, c.state.Pack, c.verifier.Give)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(c.live) == 0:
 		return true, nil // nobody needs it: a running program has dropped it, as a view will hear of later
@@ -128,7 +135,9 @@ func (c *packCheck) local(ctx context.Context, progress func(int64)) (there bool
 	case errors.Is(err, fs.ErrNotExist):
 		damage = c.gone(warm.Name(c.state.Pack), "the pack is missing")
 	case errors.Is(err, warm.ErrUnknown):
-		return false, nil
+		if len(damage) == 0 || !c.found() { // otherwise the damage was met, and repaired at once
+			return false, nil
+		}
 	case err != nil:
 		return true, err
 	}
@@ -224,7 +233,7 @@ func (c *packCheck) segment(ctx context.Context, f *read.File, s catalog.Segment
 	if l == nil {
 		return true, nil
 	}
-	if c.whole != nil && c.verifier.Take(c.whole.segments[s.Ordinal]) {
+	if c.ahead != nil && c.verifier.Take(c.ahead.segments[s.Ordinal]) {
 		progress(s.Len)
 		return true, nil
 	}

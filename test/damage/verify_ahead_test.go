@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"runtime"
 	"testing"
+	"testing/synctest"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aoftest"
@@ -55,5 +56,25 @@ func TestVerifyingAheadFindsTheSame(t *testing.T) {
 	}
 	if clean == 0 || clean > 30 {
 		t.Errorf("%d of 60 disks are clean", clean)
+	}
+}
+
+// The store repairs a pack as soon as it was read ahead. The report has the damage all the same: the disk has failed.
+func TestDamageThatIsRepairedBeforeItsTurnIsReported(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
+	for _, removed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			d, s, _ := kit.Several(t, aoftest.Small())
+			second := s.Packs()[1]
+			if removed {
+				d.Remove(second.Path)
+			} else {
+				d.FlipBit(second.Path, 8*second.Bytes/2)
+			}
+			rep, err := s.Verify(kit.Ctx, aof.VerifyOptions{Progress: func(_, _ int64) { synctest.Wait() }})
+			if err != nil || len(rep.Damage) == 0 || rep.Damage[0].File != second.Path || !s.Mended(rep.Damage[0]) {
+				t.Errorf("removed %v: %+v, %v", removed, rep, err)
+			}
+		})
 	}
 }

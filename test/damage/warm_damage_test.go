@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aoftest"
@@ -157,7 +158,7 @@ func TestAPackThatIsWholeNowhereIsCutAgain(t *testing.T) {
 				}
 			}
 			rep, err := s.Verify(kit.Ctx, aof.VerifyOptions{Cold: o.Cold != nil})
-			if err != nil || len(rep.Damage) == 0 { // the second may be whole again by then
+			if err != nil || len(rep.Damage) == 0 {
 				t.Errorf("%s: verify: %+v, %v", name, rep, err)
 			}
 			synctest.Wait()
@@ -176,7 +177,7 @@ func TestAPackThatIsWholeNowhereIsCutAgain(t *testing.T) {
 			}
 			for s.Stats().Recycled < 4 {
 				kit.Fill(t, st, 20, 700)
-				synctest.Wait()
+				kit.PassTime(time.Second / 10) // the cutter may take the appends for a burst, and wait for its end
 			}
 			for _, p := range st.Places() {
 				if p.Damage != "" {
@@ -190,7 +191,7 @@ func TestAPackThatIsWholeNowhereIsCutAgain(t *testing.T) {
 
 // A damaged pack can be whole again before the verification that found it has looked at its records: then they are read in the new file.
 func TestAPackThatIsCutAgainWhileItIsVerifiedIsRead(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // or it is read before its turn, and whole by then
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // it is read in its turn
 	synctest.Test(t, func(t *testing.T) {
 		d, s, _ := kit.Several(t, aoftest.Small())
 		p := s.Packs()[0]
