@@ -191,7 +191,8 @@ func TestFilesAreKeptWhileAnAppendHangs(t *testing.T) {
 		c.must(errors.Join(os.Rename(s.path, s.path+".1"), os.WriteFile(s.path, []byte("2\n"), 0o600)))
 		tick := time.NewTicker(shortWhile / 20)
 		defer tick.Stop()
-		for written, kept := time.Now(), false; !kept; <-tick.C {
+		// The third file is read only when the second has been quiet for a while.
+		for written, kept := time.Now(), false; !kept || time.Since(written) < shortWhile; <-tick.C {
 			s.storeNotes.locked(func() { kept = s.keptAt.After(written) })
 		}
 		c.must(errors.Join(os.Remove(s.path), os.WriteFile(s.path, []byte("3\n"), 0o600)))
