@@ -150,11 +150,11 @@ func (m *Mover) work(p *porter) {
 			m.uploader.readAgain()
 		}
 		acted, woken := m.Acted.At(), m.woken.At()
+		r.planned = time.Now()
 		if owns && !m.owner.beginAdopting() {
 			m.rest(owns, &r, acted, woken)
 			continue
 		}
-		r.planned = time.Now()
 		s := m.state(p, r.failed)
 		if owns && s.Claimed {
 			_ = m.Bucket.Home.Save() // if this fails, the next life begins its wait anew

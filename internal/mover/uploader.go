@@ -11,6 +11,7 @@ import (
 	"github.com/aof2/aof/internal/locator"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/tier/cold"
+	"github.com/aof2/aof/internal/tier/warm"
 	"github.com/aof2/aof/object"
 )
 
@@ -111,7 +112,7 @@ func (u *uploader) put(pack uint64, state catalog.PackFile) (gone bool, err erro
 
 // unreadable sets aside a pack that cannot be uploaded, so that other packs can be.
 func (u *uploader) unreadable(pack uint64, err error) error {
-	if !errors.Is(err, cold.ErrForeign) {
+	if !errors.Is(err, cold.ErrForeign) && !errors.Is(err, warm.ErrUnknown) { // an unknown pack is just coming or going
 		u.Warm.Doubt(pack)
 	}
 	if errors.Is(err, fs.ErrNotExist) { // the local file is missing; a missing object would have been put

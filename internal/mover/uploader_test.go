@@ -1,6 +1,7 @@
 package mover
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -19,5 +20,13 @@ func TestAPackIsSkippedUnlessItWasRepairedDuringItsUpload(t *testing.T) {
 		if lost := m.Lost(3); (lost == nil) != (repaired == 3) {
 			t.Errorf("after a repair of pack %d, the reason to skip pack 3 is %v", repaired, lost)
 		}
+	}
+}
+
+// The catalog has a pack that was cut again a moment before the tier has it. Nothing is wrong with its file.
+func TestAPackThatIsJustComingIsNotDoubted(t *testing.T) {
+	m := bare(&Bucket{Packs: &cold.Tier{}})
+	if _, err := m.uploader.put(7, catalog.PackFile{}); err == nil || slices.Contains(m.Warm.Doubted(), 7) {
+		t.Errorf("%v, and the packs in doubt are %v", err, m.Warm.Doubted())
 	}
 }
