@@ -26,7 +26,9 @@ func (l *Locator) Verify(ctx context.Context, v *read.Verifier, j *journal.Journ
 	if known && !c.state.Evicted {
 		there, err := c.local(ctx, progress)
 		for err == nil && !there && l.isHere(pack) { // another file has replaced it, and is whole
-			c, _ = l.check(v, j, pack)
+			if c, known = l.check(v, j, pack); !known {
+				return true, nil // merged since
+			}
 			there, err = c.local(ctx, progress)
 		}
 		if err != nil {
@@ -91,7 +93,10 @@ func (l *Locator) Check(ctx context.Context, v *read.Verifier, j *journal.Journa
 	if !known || c.state.Evicted {
 		return nil
 	}
-	if damage, err := l.Warm.Verify(ctx, pack, give); err != nil || len(damage) > 0 {
+	switch damage, err := l.Warm.Verify(ctx, pack, give); {
+	case err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, warm.ErrUnknown):
+		return nil // the next read may succeed
+	case err != nil || len(damage) > 0:
 		return &Checked{damage: damage, err: err}
 	}
 	whole := &Checked{segments: map[uint32]*read.Checked{}}

@@ -1,15 +1,19 @@
 package damage_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"runtime"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aoftest"
+	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/test/kit"
 )
 
@@ -77,4 +81,47 @@ func TestDamageThatIsRepairedBeforeItsTurnIsReported(t *testing.T) {
 			}
 		})
 	}
+}
+
+// shaky is a disk on which, once fails is set, one read of a pack fails for a reason that is no damage.
+type shaky struct {
+	fsys.FS
+	fails *atomic.Bool
+}
+
+type shakyFile struct {
+	fsys.File
+	fails *atomic.Bool
+}
+
+func (s shaky) Open(name string) (fsys.File, error) {
+	f, err := s.FS.Open(name)
+	if err != nil || !strings.HasSuffix(name, ".pack.zst") {
+		return f, err
+	}
+	return shakyFile{f, s.fails}, nil
+}
+
+func (f shakyFile) ReadAt(b []byte, off int64) (int, error) {
+	if f.fails.Swap(false) {
+		return 0, errors.New("no memory for the read")
+	}
+	return f.File.ReadAt(b, off)
+}
+
+func TestAPackThatCouldNotBeReadAheadIsReadInItsTurn(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
+	synctest.Test(t, func(t *testing.T) {
+		d, s, _ := kit.Several(t, aoftest.Small())
+		kit.Expect(t, "close", s.Close(), nil)
+		o, fails := d.Options(nil), new(atomic.Bool)
+		o.FS = shaky{o.FS, fails}
+		v, err := aof.Inspect(kit.Ctx, d.Path(), o)
+		kit.Expect(t, "inspect", err, nil)
+		defer v.Close()
+		fails.Store(true)
+		if rep, err := v.Verify(kit.Ctx, aof.VerifyOptions{}); err != nil || len(rep.Damage) > 0 || fails.Load() {
+			t.Errorf("%+v, %v", rep, err)
+		}
+	})
 }

@@ -40,16 +40,16 @@ func (t *Tier) Verify(ctx context.Context, id uint64, pace func()) (damage []*pa
 			quit(p.gone())
 		}
 	})
+	for _, d := range damage {
+		if p.HasBadSector() {
+			d.Err = fmt.Errorf("%w%s", d.Err, fsys.BadSector)
+		}
+	}
 	if p.isShut() || p.Retired() {
 		return damage, p.gone()
 	}
 	if ctx.Err() != nil {
 		return nil, ctxerr.Error(ctx)
-	}
-	for _, d := range damage {
-		if p.HasBadSector() {
-			d.Err = fmt.Errorf("%w%s", d.Err, fsys.BadSector)
-		}
 	}
 	t.setDoubt(id, len(damage) > 0 || err != nil)
 	return damage, err
