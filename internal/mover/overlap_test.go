@@ -1,6 +1,7 @@
 package mover_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,6 +65,33 @@ func TestAMissingObjectIsAskedForAgainWhenTheBucketHasNotAnswered(t *testing.T) 
 		s.bucket.SetScript(nil)
 		if livestore.Pass(10 * time.Minute); !s.has(3) {
 			t.Errorf("the bucket lacks the pack: %v", s.Mover.Lost(3))
+		}
+	})
+}
+
+// A ship tells of the catalog as it was when the ship began. An upload that is decided later still has to be shipped.
+func TestAnUploadThatIsDecidedDuringAShipIsNotShippedByIt(t *testing.T) {
+	withPacks(t, livestore.Options{}, func(t *testing.T, s store) {
+		pack, head := make(chan struct{}), make(chan struct{})
+		s.bucket.Watch(func(r objecttest.Request, _ objecttest.Moment) {
+			if r.Op == objecttest.Put && strings.HasPrefix(r.Key, "packs/") {
+				<-pack
+			} else if r.Op == objecttest.Put {
+				<-head
+			}
+		})
+		s.Fill(s.Create("t"), "d")
+		s.Mover.TellAll()
+		synctest.Wait()
+		close(pack)
+		synctest.Wait()
+		before := s.Mover.Shipped()
+		s.goAway() // only for requests that begin from here on
+		close(head)
+		synctest.Wait()
+		at := s.Ledger.Location(4)
+		if !at.Uploaded || s.Mover.Shipped() == before || s.Mover.Judge(at, 4) == mover.Spare {
+			t.Errorf("%+v: shipped %d, then %d; %s", at, before, s.Mover.Shipped(), s.Mover.Why(at, 4))
 		}
 	})
 }

@@ -59,7 +59,7 @@ const everyMove = ^moveSet(0)
 //
 // Shipping an upload comes before the next upload, so that losing the disk between two uploads loses only one of them.
 // No object is erased while the bucket's head says that it is needed. If there is nothing to do, not even the head is
-// read: an idle store sends no request.
+// read: an idle store sends no request, unless an object is in doubt and the bucket has not answered for it.
 //
 // Confirm and Visit change nothing and need no claim. A caller or the keeper waits for them, so they come first.
 //

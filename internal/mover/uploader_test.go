@@ -30,3 +30,11 @@ func TestAPackThatIsJustComingIsNotDoubted(t *testing.T) {
 		t.Errorf("%v, and the packs in doubt are %v", err, m.Warm.Doubted())
 	}
 }
+
+// No ship follows an upload that is not decided, so nothing would ever take its note away.
+func TestTheUploadOfAPackThatIsGoneIsNotNoted(t *testing.T) {
+	m := bare(&Bucket{Packs: &cold.Tier{}})
+	if d, err := m.uploader.uploaded(uploadedPacks(t), 99); err == nil || len(m.mu.uploaded) > 0 {
+		t.Errorf("%v, %v, and the uploads to ship are %v", d, err, m.mu.uploaded)
+	}
+}
