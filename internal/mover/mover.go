@@ -150,7 +150,7 @@ func (m *Mover) work(p *porter) {
 			m.uploader.readAgain()
 		}
 		acted, woken := m.Acted.At(), m.woken.At()
-		r.planned = time.Now()
+		r.planned, r.changed = time.Now(), m.Ledger.Changed().At()
 		if owns && !m.owner.beginAdopting() {
 			m.rest(owns, &r, acted, woken)
 			continue
@@ -176,7 +176,6 @@ func (m *Mover) state(p *porter, failed [moves]bool) State {
 	s := State{Failed: failed, Known: true, ToVisit: p.does.has(Visit) && m.owner.toVisit()}
 	owns, err := p.does.has(Claim), m.Journal.Err()
 	if owns {
-		m.owner.seen = m.Ledger.Changed().At() // even if the function returns early
 		err = m.Journal.Here()
 	}
 	if err != nil {

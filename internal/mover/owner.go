@@ -17,7 +17,6 @@ type owner struct {
 	taking     uint64    // the claim that was decided in this life, 0 for none
 	telling    uint64    // the hot file that was open when the last ship began
 	late       time.Time // when decisions that can wait are shipped, zero if there are none
-	seen       uint64    // the ledger's last change that the owner has seen
 	erased     uint64    // the pack whose object the owner last tried to erase
 	unerasable unerasable
 	adopts     bool // the bucket is being adopted

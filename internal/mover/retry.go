@@ -20,6 +20,7 @@ type retries struct {
 	failed  [moves]bool
 	pauses  int       // failures since the last success
 	planned time.Time // when the state for the last plan was gathered
+	changed uint64    // the ledger's last change at that time
 	tried   time.Time // when the last move was tried
 	again   time.Time // when failed moves are retried
 	soon    time.Time // the same, while appends find no room
@@ -95,10 +96,12 @@ func (m *Mover) looksAt(owns bool, r *retries) (at time.Time) {
 		return at
 	}
 	at = pace.Earliest(at, m.asksAgainAt(r.planned))
-	if m.owner.late.After(time.Now()) {
-		at = pace.Earliest(at, m.owner.late)
+	for _, due := range []time.Time{m.owner.late, m.owner.unerasable.until} {
+		if due.After(r.planned) { // the last plan came after an earlier time, and found nothing to do
+			at = pace.Earliest(at, due)
+		}
 	}
-	return pace.Earliest(at, m.owner.unerasable.until)
+	return at
 }
 
 // rest sleeps until a worker has acted, a decision or a request has come, or failed moves may be retried.
@@ -111,7 +114,7 @@ func (m *Mover) rest(owns bool, r *retries, acted, woken uint64) {
 	}
 	var changes <-chan struct{}
 	if owns {
-		changes = m.owner.changes()
+		changes = m.owner.changes(r.changed)
 	}
 	done, broken := m.Acted.Reached(acted+1), m.Journal.Failed()
 	if m.Journal.Err() != nil {

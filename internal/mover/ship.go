@@ -25,13 +25,13 @@ func (o *owner) isLate(changed uint64) bool {
 	return false
 }
 
-// changes is closed once there is a new decision to ship. It is nil if a ship is scheduled already, or no earlier ship
-// is known.
-func (o *owner) changes() <-chan struct{} {
+// changes is closed once there is a decision to ship after seen. It is nil if a ship is scheduled already, or no
+// earlier ship is known.
+func (o *owner) changes(seen uint64) <-chan struct{} {
 	if !o.late.IsZero() || o.Shipped() == 0 {
 		return nil
 	}
-	return o.Ledger.Changed().Reached(o.seen + 1)
+	return o.Ledger.Changed().Reached(seen + 1)
 }
 
 // Tell makes the mover ship decisions about streams at once, instead of with the next upload.

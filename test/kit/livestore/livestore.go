@@ -38,6 +38,7 @@ type Options struct {
 	HotOnly  bool
 	LocalAge time.Duration
 	Retain   retention.Config // its clock is that of the whole store; time.Now if nil
+	Yield    func(who string) // is called before each turn of a worker; may be nil
 }
 
 // Store is one life of a store, with its workers running.
@@ -53,7 +54,8 @@ type Store struct {
 	// Close ends the life. The end of the test does that too.
 	Close func()
 
-	t *testing.T
+	t      *testing.T
+	broken bool // Break was called
 }
 
 // Open opens the store on a disk, which may be empty, and returns when the workers rest.
@@ -90,7 +92,7 @@ func Open(t *testing.T, disk *memfs.Mem, o Options) *Store {
 	s.Journal.Records.SetPacked(s.Locator)
 	s.Coordinator = coordinator.New(coordinator.Config{
 		FS: disk, Journal: s.Journal, Ledger: s.Ledger, Warm: s.Warm, WarmRoom: room, Store: id, Snapshots: snapshots,
-		HotOnly: o.HotOnly, LocalAge: o.LocalAge, Retain: o.Retain, Bucket: bucket,
+		HotOnly: o.HotOnly, LocalAge: o.LocalAge, Retain: o.Retain, Bucket: bucket, Yield: o.Yield,
 		Event: func(coordinator.Event) {}, MoveEvent: func(mover.Event) {},
 	})
 	s.Mover = s.Coordinator.Mover()
@@ -132,12 +134,21 @@ func (s *Store) openTiers(room *budget.Disk, cat *catalog.Catalog, id [16]byte, 
 func (s *Store) close() {
 	s.Coordinator.Stop()
 	err := s.Journal.Close(context.Background())
+	if s.broken {
+		err = nil
+	}
 	if s.Mover != nil {
 		err = errors.Join(err, s.Mover.Bucket.Packs.Close())
 	}
 	if err = errors.Join(err, s.Warm.Close()); err != nil {
 		s.t.Errorf("close the store: %v", err)
 	}
+}
+
+// Break lets every call to the disk fail from here on. Close does not report the failure of the journal then.
+func (s *Store) Break() {
+	s.broken = true
+	s.Disk.SetHook(func(*memfs.Op) error { return errors.New("the disk is gone") })
 }
 
 func (s *Store) must(err error) {
