@@ -78,8 +78,8 @@ func (l *Locator) check(v *read.Verifier, j *journal.Journal, pack uint64) (c *p
 	return c, known
 }
 
-// Checked is what was found in a pack on the local disk before its turn. Damage is kept for the turn, because the store
-// may have repaired the pack by then.
+// Checked is what was found in a pack on the local disk before its turn. Damage and errors are kept for the turn,
+// because the store may have repaired the pack by then.
 type Checked struct {
 	damage   []*packs.DamageError
 	err      error
@@ -93,10 +93,7 @@ func (l *Locator) Check(ctx context.Context, v *read.Verifier, j *journal.Journa
 	if !known || c.state.Evicted {
 		return nil
 	}
-	switch damage, err := l.Warm.Verify(ctx, pack, give); {
-	case err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, warm.ErrUnknown):
-		return nil // the next read may succeed
-	case err != nil || len(damage) > 0:
+	if damage, err := l.Warm.Verify(ctx, pack, give); err != nil || len(damage) > 0 {
 		return &Checked{damage: damage, err: err}
 	}
 	whole := &Checked{segments: map[uint32]*read.Checked{}}

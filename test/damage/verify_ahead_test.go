@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"runtime"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -83,9 +82,12 @@ func TestDamageThatIsRepairedBeforeItsTurnIsReported(t *testing.T) {
 	}
 }
 
-// shaky is a disk on which, once fails is set, one read of a pack fails for a reason that is no damage.
+var errShaky = errors.New("no memory for the read")
+
+// shaky is a disk on which, once fails is set, one read of the named file fails for a reason that is no damage.
 type shaky struct {
 	fsys.FS
+	name  string
 	fails *atomic.Bool
 }
 
@@ -96,7 +98,7 @@ type shakyFile struct {
 
 func (s shaky) Open(name string) (fsys.File, error) {
 	f, err := s.FS.Open(name)
-	if err != nil || !strings.HasSuffix(name, ".pack.zst") {
+	if err != nil || name != s.name {
 		return f, err
 	}
 	return shakyFile{f, s.fails}, nil
@@ -104,23 +106,29 @@ func (s shaky) Open(name string) (fsys.File, error) {
 
 func (f shakyFile) ReadAt(b []byte, off int64) (int, error) {
 	if f.fails.Swap(false) {
-		return 0, errors.New("no memory for the read")
+		return 0, errShaky
 	}
 	return f.File.ReadAt(b, off)
 }
 
-func TestAPackThatCouldNotBeReadAheadIsReadInItsTurn(t *testing.T) {
+// A failed read has the store cut the pack again. A read of the new file would hide what was wrong with the old one.
+func TestAFailedReadAheadEndsTheVerification(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
 	synctest.Test(t, func(t *testing.T) {
 		d, s, _ := kit.Several(t, aoftest.Small())
+		second := s.Packs()[1]
 		kit.Expect(t, "close", s.Close(), nil)
-		o, fails := d.Options(nil), new(atomic.Bool)
-		o.FS = shaky{o.FS, fails}
-		v, err := aof.Inspect(kit.Ctx, d.Path(), o)
-		kit.Expect(t, "inspect", err, nil)
-		defer v.Close()
+		o, fails := d.Options(aoftest.Small()), new(atomic.Bool)
+		o.FS = shaky{o.FS, second.Path, fails}
+		s, err := aof.Open(kit.Ctx, d.Path(), o)
+		kit.Expect(t, "open", err, nil)
+		defer s.Close()
+		kit.Create(t, s, "change") // a store repairs nothing before its first change
+		synctest.Wait()
+		d.FlipBit(second.Path, 8*second.Bytes/2)
 		fails.Store(true)
-		if rep, err := v.Verify(kit.Ctx, aof.VerifyOptions{}); err != nil || len(rep.Damage) > 0 || fails.Load() {
+		rep, err := s.Verify(kit.Ctx, aof.VerifyOptions{Progress: func(_, _ int64) { synctest.Wait() }})
+		if !errors.Is(err, errShaky) {
 			t.Errorf("%+v, %v", rep, err)
 		}
 	})
