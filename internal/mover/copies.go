@@ -255,8 +255,7 @@ func (cs *Copies) IsBack(pack uint64) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	cs.mu.recut = 0
-	cs.mu.repaired = cs.mu.repaired || pack == cs.mu.sending
-	delete(cs.mu.lost, pack)
+	cs.mu.isWholeLocked(pack)
 	delete(cs.mu.confirm.seen, pack)
 	delete(cs.mu.confirm.rechecked, pack)
 	cs.Wake()

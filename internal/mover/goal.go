@@ -49,6 +49,6 @@ func (cs *Copies) left(c *catalog.Catalog, goal *Goal, cutting bool) (waiting bo
 		lost = append(lost, err)
 	}
 	// Until an adoption begins, shipped may be the result of a move from before the request for it.
-	waiting = waiting || cs.mu.adopt
+	waiting = waiting || cs.mu.adopt || cs.outdatedLocked(c)
 	return waiting || goal.told > cs.mu.shipped || cs.mu.looked && cs.Bucket.Head.State().Lost(), lost
 }

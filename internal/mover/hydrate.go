@@ -397,6 +397,7 @@ func (hy *Hydrator) hasCome(pack uint64) {
 	hy.Warm.CameBack(pack)
 	hy.mu.Lock()
 	defer hy.mu.Unlock()
+	hy.mu.isWholeLocked(pack)
 	h := &hy.mu.hydrate
 	delete(h.vain, pack)
 	for _, w := range h.wishes {

@@ -189,6 +189,7 @@ func (m *Mover) state(p *porter, failed [moves]bool) State {
 		return s // nothing is decided before the first append
 	}
 	var owed, changed uint64
+	var outdated bool
 	m.Ledger.Read(func(c *catalog.Catalog) {
 		s.ToUpload = m.Copies.inOrder(c, m.Copies.toUpload(c))
 		if owns {
@@ -199,10 +200,12 @@ func (m *Mover) state(p *porter, failed [moves]bool) State {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		owed, s.Lacks = m.Copies.owesLocked(c), m.mu.behind && m.Copies.lacksLocked(c) || m.Copies.firstLocked(c, uncut)
+		outdated = owns && m.Copies.outdatedLocked(c)
 	})
 	m.standing(&s, owed, p)
 	if owns {
-		s.Owes, s.ToClear = m.owner.isLate(changed) || s.Owes || m.owner.renews(), m.owner.toClear()
+		s.Owes = m.owner.isLate(changed) || s.Owes || outdated || m.owner.renews()
+		s.ToClear = m.owner.toClear()
 	}
 	// before that, it is not known which pack may be evicted to make room
 	if p.does.has(Hydrate) && (s.Known || s.Fenced || s.Failed[Look]) {

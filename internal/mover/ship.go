@@ -2,6 +2,7 @@ package mover
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -71,6 +72,16 @@ func (s *shared) beforeLocked() []string {
 
 // owesLocked is the last decision that the bucket is to be told of, 0 when there is none.
 func (cs *Copies) owesLocked(c *catalog.Catalog) uint64 { return max(c.Owed(), cs.mu.wanted) }
+
+// outdatedLocked reports whether a ship is owed because the head lists an object as missing that the bucket does not
+// lack any more. One ship follows all uploads of missing objects.
+func (cs *Copies) outdatedLocked(c *catalog.Catalog) bool {
+	if !cs.mu.looked || cs.toUploadAgainLocked(c) != 0 {
+		return false
+	}
+	listed := cs.Bucket.Head.State().Head.Missing
+	return slices.ContainsFunc(listed, func(pack uint64) bool { return !cs.mu.confirm.again[pack] })
+}
 
 // ship sends decisions to the bucket. They must be durable locally first. Otherwise a restore after a loss of power
 // would know more than the store itself.

@@ -129,6 +129,12 @@ func (u *uploader) unreadable(pack uint64, err error) error {
 	return &passedError{err}
 }
 
+// isWholeLocked notes that a pack has a new file, so that it is not skipped for what was wrong with the old one.
+func (n *memo) isWholeLocked(pack uint64) {
+	n.repaired = n.repaired || pack == n.sending
+	delete(n.lost, pack)
+}
+
 // unreadAgain is how long a pack is skipped that could not be read, but may be whole.
 const unreadAgain = time.Hour
 
