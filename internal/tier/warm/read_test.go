@@ -173,6 +173,27 @@ func TestAPackGoesWhileItIsVerified(t *testing.T) {
 	}
 }
 
+// A failed read can itself cause the repair that retires the file.
+func TestAVerificationKeepsTheErrorOfAPackThatGoes(t *testing.T) {
+	m := memfs.New(1)
+	tier, _ := open(t, Config{FS: m, Next: 1})
+	write(t, tier, 1, makePack(t, 1, 20))
+	failed := errors.New("no memory for the read")
+	m.SetHook(func(op *memfs.Op) error {
+		if op.Kind != memfs.OpRead {
+			return nil
+		}
+		_, _ = tier.Retire(1)
+		return failed
+	})
+	if _, err := tier.Verify(context.Background(), 1, func() {}); !errors.Is(err, failed) {
+		t.Errorf("the verification ends with %v", err)
+	}
+	if err := tier.Remove(1); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestADropThatFailsIsMadeUpFor(t *testing.T) {
 	for _, kind := range []memfs.OpKind{memfs.OpRemove, memfs.OpSyncDir} {
 		m := memfs.New(1)

@@ -45,10 +45,12 @@ func (t *Tier) Verify(ctx context.Context, id uint64, pace func()) (damage []*pa
 			d.Err = fmt.Errorf("%w%s", d.Err, fsys.BadSector)
 		}
 	}
-	if p.isShut() || p.Retired() {
+	switch {
+	case p.isShut(), p.Retired() && (err == nil || within.Err() != nil):
 		return damage, p.gone()
-	}
-	if ctx.Err() != nil {
+	case p.Retired(): // the lease has kept the file, so the error is the file's own
+		return damage, err
+	case ctx.Err() != nil:
 		return nil, ctxerr.Error(ctx)
 	}
 	t.setDoubt(id, len(damage) > 0 || err != nil)
