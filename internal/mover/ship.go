@@ -74,9 +74,9 @@ func (s *shared) beforeLocked() []string {
 func (cs *Copies) owesLocked(c *catalog.Catalog) uint64 { return max(c.Owed(), cs.mu.wanted) }
 
 // outdatedLocked reports whether a ship is owed because the head lists an object as missing that the bucket does not
-// lack any more. One ship follows all uploads of missing objects.
+// lack any more. One ship follows all uploads of missing objects. The bucket is not taken for that alone.
 func (cs *Copies) outdatedLocked(c *catalog.Catalog) bool {
-	if !cs.mu.looked || cs.toUploadAgainLocked(c) != 0 {
+	if !cs.mu.claimed || cs.toUploadAgainLocked(c) != 0 {
 		return false
 	}
 	listed := cs.Bucket.Head.State().Head.Missing
