@@ -212,7 +212,7 @@ func (s *Server) take(
 		items = appendItems(items, key, []*history{b}, lives)
 	}
 	own := s.ready(ctx)
-	if own == nil {
+	if own == nil || own.Begin().Stream != s.at.Stream { // another load may have created it since the table caught up
 		missing = append(missing, Stream)
 	}
 	if len(missing) > 0 {

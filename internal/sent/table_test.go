@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aoftest"
@@ -148,5 +149,17 @@ func TestTheStoredFormStays(t *testing.T) {
 		s.Name, s.Records, s.Gaps[0].Last, s.Parted[0].Stream)
 	if want := "@00000002 {2 9 7} [{6 {2 9 7}}] n 2 5 a\n"; got != want {
 		t.Errorf("got %s", got)
+	}
+}
+
+// The first two loads of a store come at once. One creates Stream after the other has looked for it.
+func TestALoadIsTakenIfTheStreamOfTheTableHasJustBeenCreated(t *testing.T) {
+	f := newFeed(t, nil)
+	f.now = func() time.Time { // a load asks for the time after the table has caught up
+		check(t, f.create(t.Context(), anybody, []string{Stream, "s" + ID(1).String()}))
+		return time.Now()
+	}
+	if a := f.send(1, 1); a.Version == 0 {
+		t.Errorf("the answer is %+v", a)
 	}
 }
