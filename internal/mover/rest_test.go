@@ -92,3 +92,15 @@ func TestTheOwnerRestsWhileAnAdoptionWaitsForAnUpload(t *testing.T) {
 		})
 	}
 }
+
+// A store that owes the bucket something takes it unasked. Lead may come after that.
+func TestTheOwnerRestsIfItLeadsAlready(t *testing.T) {
+	rests(t, func(t *testing.T, s store) {
+		s.Mover.TellAll()
+		if synctest.Wait(); !s.Mover.Leads() {
+			t.Fatal("the bucket is not taken")
+		}
+		s.Mover.Lead()
+		synctest.Wait()
+	})
+}

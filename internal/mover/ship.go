@@ -71,7 +71,13 @@ func (s *shared) beforeLocked() []string {
 }
 
 // owesLocked is the last decision that the bucket is to be told of, 0 when there is none.
-func (cs *Copies) owesLocked(c *catalog.Catalog) uint64 { return max(c.Owed(), cs.mu.wanted) }
+func (cs *Copies) owesLocked(c *catalog.Catalog) uint64 {
+	wanted := cs.mu.wanted
+	if cs.mu.claimed { // wanted may count the claim as still to be decided, and no ship could reach that
+		wanted = min(wanted, c.LastSeq())
+	}
+	return max(c.Owed(), wanted)
+}
 
 // outdatedLocked reports whether a ship is owed because the head lists an object as missing that the bucket does not
 // lack any more. One ship follows all uploads of missing objects. The bucket is not taken for that alone.
