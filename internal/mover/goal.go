@@ -36,6 +36,7 @@ func (cs *Copies) left(c *catalog.Catalog, goal *Goal, cutting bool) (waiting bo
 	if !waiting && !cutting && goal.told == 0 {
 		goal.told = cs.owesLocked(c)
 	}
+	goal.told = cs.reachableLocked(c, goal.told)
 	maps.DeleteFunc(cs.mu.lost, func(pack uint64, _ error) bool {
 		p, _ := c.PackFile(pack)
 		return !p.Needed

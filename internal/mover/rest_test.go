@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/mover"
 	"github.com/aof2/aof/internal/tier/cold"
@@ -102,5 +103,28 @@ func TestTheOwnerRestsIfItLeadsAlready(t *testing.T) {
 		}
 		s.Mover.Lead()
 		synctest.Wait()
+	})
+}
+
+func TestAGoalIsReachedIfLeadComesDuringTheClaim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket, head := objecttest.NewMemory(), make(chan struct{})
+		bucket.Watch(func(r objecttest.Request, _ objecttest.Moment) {
+			if r.Op == objecttest.Put && r.Key == "owner" {
+				<-head
+			}
+		})
+		s := livestore.Open(t, memfs.New(1), livestore.Options{Bucket: bucket})
+		s.Create("s")
+		s.Mover.TellAll()
+		synctest.Wait() // the claim is decided, and on its way to the bucket
+		s.Mover.Lead()
+		var goal mover.Goal
+		before, _ := s.Mover.Left(&goal, false)
+		close(head)
+		synctest.Wait()
+		if after, _ := s.Mover.Left(&goal, false); !before || after {
+			t.Errorf("work is left: %v during the claim and %v after it, want true and false", before, after)
+		}
 	})
 }

@@ -72,11 +72,16 @@ func (s *shared) beforeLocked() []string {
 
 // owesLocked is the last decision that the bucket is to be told of, 0 when there is none.
 func (cs *Copies) owesLocked(c *catalog.Catalog) uint64 {
-	wanted := cs.mu.wanted
-	if cs.mu.claimed { // wanted may count the claim as still to be decided, and no ship could reach that
-		wanted = min(wanted, c.LastSeq())
+	return cs.reachableLocked(c, max(c.Owed(), cs.mu.wanted))
+}
+
+// reachableLocked limits seq to what a ship can reach. Lead and TellAll count the claim as a decision to come, although
+// it may be decided already.
+func (cs *Copies) reachableLocked(c *catalog.Catalog, seq uint64) uint64 {
+	if cs.mu.claimed {
+		return min(seq, c.LastSeq())
 	}
-	return max(c.Owed(), wanted)
+	return seq
 }
 
 // outdatedLocked reports whether a ship is owed because the head lists an object as missing that the bucket does not
