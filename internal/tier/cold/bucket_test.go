@@ -195,6 +195,32 @@ func TestADeleteWithoutAnAnswerHoldsUpNothing(t *testing.T) {
 	})
 }
 
+// The mover repeats DeleteOld at once if it succeeds and old snapshots are left.
+func TestAnAdoptionEndsThePauseOfDeletes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mem := objecttest.NewMemory()
+		b, _ := taken(t, mem, 1, Standing{})
+		mem.SetScript(silent(objecttest.Delete))
+		for n := range uint64(3) {
+			if err := b.ShipSnapshot(t.Context(), n+1, []byte("snapshot")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		mem.SetScript(nil)
+		b.Release()
+		claim, _, err := b.Claim(t.Context(), Standing{Store: storeID, Anew: true, Adopts: true})
+		if err == nil {
+			err = b.Adopt(t.Context(), claim, 2, 4, []byte("snapshot"))
+		}
+		if err == nil {
+			err = b.DeleteOld(t.Context())
+		}
+		if old := b.State().Old; err != nil || old != 0 {
+			t.Errorf("%d old snapshots are left: %v", old, err)
+		}
+	})
+}
+
 func TestTheLastTwoSnapshotsStay(t *testing.T) {
 	mem := objecttest.NewMemory()
 	b, claim := taken(t, mem, 1, Standing{})

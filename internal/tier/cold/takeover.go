@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/aof2/aof/object"
 )
@@ -63,7 +64,7 @@ func (b *Bucket) Release() {
 	b.wire.token <- struct{}{}
 	defer b.wire.release()
 	b.taken, b.wire.version = false, ""
-	b.head, b.version, b.put, b.gone = Head{}, "", 0, map[SnapshotKey]bool{}
+	b.head, b.version, b.put, b.gone, b.silent = Head{}, "", 0, map[SnapshotKey]bool{}, time.Time{}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.state = State{}
