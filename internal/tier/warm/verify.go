@@ -11,9 +11,9 @@ import (
 )
 
 // Verify reads a whole pack, decodes every frame, and compares the file with the decided checksum. It returns all
-// damage found. err means that the pack could not be read to its end. It is ErrUnknown if the pack was dropped or
-// replaced meanwhile, which waits for one frame at most; damage is then what was found before. pace is called after
-// each frame, and may wait. The result determines whether the pack is Sound from then on.
+// damage found. err means that the pack could not be read to its end. It is ErrUnknown if no read failed and the pack
+// was dropped or replaced meanwhile, which waits for one frame at most; damage is then what was found before. pace is
+// called after each frame, and may wait. The result determines whether the pack is Sound from then on.
 func (t *Tier) Verify(ctx context.Context, id uint64, pace func()) (damage []*packs.DamageError, err error) {
 	p, err := t.pack(id)
 	if err != nil {
