@@ -128,3 +128,20 @@ func TestAGoalIsReachedIfLeadComesDuringTheClaim(t *testing.T) {
 		}
 	})
 }
+
+// Began does not wake the owner. If it were owed, a caller would wait for a ship that nobody begins.
+func TestALateLeadDoesNotOweTheNextDecision(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := livestore.Open(t, memfs.New(1), livestore.Options{Bucket: objecttest.NewMemory()})
+		s.Create("s")
+		s.Mover.TellAll()
+		synctest.Wait()
+		s.Mover.Lead()
+		synctest.Wait()
+		end, first := s.Journal.FirstPlaces()
+		s.Decide(catalog.Began{End: end, Place: first, Life: 1})
+		if waiting, _ := s.Mover.Left(&mover.Goal{}, false); waiting {
+			t.Error("work is left, and the owner rests")
+		}
+	})
+}

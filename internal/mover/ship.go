@@ -72,7 +72,8 @@ func (s *shared) beforeLocked() []string {
 
 // owesLocked is the last decision that the bucket is to be told of, 0 when there is none.
 func (cs *Copies) owesLocked(c *catalog.Catalog) uint64 {
-	return cs.reachableLocked(c, max(c.Owed(), cs.mu.wanted))
+	cs.mu.wanted = cs.reachableLocked(c, cs.mu.wanted) // otherwise the next decision would be owed, unnoticed
+	return max(c.Owed(), cs.mu.wanted)
 }
 
 // reachableLocked limits seq to what a ship can reach. Lead and TellAll count the claim as a decision to come, although
