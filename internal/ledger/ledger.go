@@ -244,6 +244,18 @@ func (l *Ledger) Location(pack uint64) (at catalog.Location) {
 func (l *Ledger) Freeze() (*catalog.Catalog, catalog.Position) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.freezeLocked()
+}
+
+// FreezeWithReach is Freeze and Reach at one moment. An older reach would lack an upload that the catalog has.
+func (l *Ledger) FreezeWithReach() (c *catalog.Catalog, at catalog.Position, reach uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c, at = l.freezeLocked()
+	return c, at, l.reachLocked()
+}
+
+func (l *Ledger) freezeLocked() (*catalog.Catalog, catalog.Position) {
 	file, epoch := l.mu.journal.OldestUnsealed()
 	return l.mu.catalog.Clone(), catalog.Position{Seq: l.mu.catalog.LastSeq(), File: file, Epoch: epoch}
 }

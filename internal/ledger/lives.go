@@ -65,6 +65,10 @@ func (l *Ledger) MayForget() (may bool) {
 func (l *Ledger) Reach() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.reachLocked()
+}
+
+func (l *Ledger) reachLocked() uint64 {
 	j, c := l.mu.journal, l.mu.catalog
 	first := min(j.Order.Placed()+1, c.FirstLacking()) // the first place that may not be uploaded
 	files := j.DataFiles()

@@ -82,8 +82,7 @@ func (o *owner) inherit(taken bool) error {
 // tells prepares the next ship, and returns the catalog that it is to tell of.
 func (o *owner) tells(claim uint64) (*catalog.Catalog, catalog.Position, error) {
 	o.telling = o.Journal.OpenID()
-	reach := o.Ledger.Reach() // before the catalog, which has to include the decisions that reach relies on
-	cat, at := o.Ledger.Freeze()
+	cat, at, reach := o.Ledger.FreezeWithReach()
 	if err := o.Tail.Rescue(o.ctx, cat.Unsaved()); err != nil {
 		return nil, at, err
 	}
