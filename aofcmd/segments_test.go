@@ -17,13 +17,18 @@ func recycled(t *testing.T) *cli {
 	c := newCLI(t)
 	for range 100 {
 		c.recycle()
-		for _, d := range decode[segmentsReport](t, c.ok("segments", "--json")).Others {
-			if d.State == "free" {
-				return c
-			}
+		states, report := map[string]bool{}, decode[segmentsReport](t, c.ok("segments", "--json"))
+		for _, d := range report.Others {
+			states[d.State] = true
+		}
+		for _, f := range report.Files {
+			states[f.State] = true
+		}
+		if states["free"] && states[string(aof.FilePrepared)] { // Close waits for neither
+			return c
 		}
 	}
-	t.Fatal("no file is free at the end of a life")
+	t.Fatal("no life ends with a free and a prepared file")
 	return nil
 }
 
