@@ -102,7 +102,7 @@ func (s *Store) copyOnce(ctx context.Context, c *backup.Copy) (*backup.Report, e
 	var p pace.Pacer
 	return c.Take(ctx, backup.Source{
 		Journal: s.journal, Ledger: s.ledger, Locator: s.locator, GiveWay: func() { p.GiveWay(s.journal, ctx.Done()) },
-		FS: s.fs, Unread: s.unread,
+		FS: s.fs, Unread: s.unread, Final: s.recovery.ReadOnly != nil,
 	})
 }
 
@@ -245,7 +245,10 @@ func (b *besideCopy) once(ctx context.Context, c *backup.Copy) (r *backup.Report
 			return nil, err
 		}
 	}
-	return c.Take(ctx, backup.Source{Journal: l.journal, Ledger: l.ledger, Locator: l.locator, Beside: true, FS: b.view.fs, Unread: unread(l.journal, l.report.Damage)})
+	return c.Take(ctx, backup.Source{
+		Journal: l.journal, Ledger: l.ledger, Locator: l.locator, Beside: true,
+		FS: b.view.fs, Unread: unread(l.journal, l.report.Damage), Final: l.report.ReadOnly != nil,
+	})
 }
 
 // isState reports whether l is one consistent state of the store. Hot files are recycled only when the two newest

@@ -14,6 +14,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -37,6 +38,7 @@ type Source struct {
 
 	FS     fsys.FS  // its directory
 	Unread []string // hot files in it of which the store knows nothing, because their beginning is damaged
+	Final  bool     // damage has made it read-only: a decision that the catalog lacks is a lost one, and no later one
 }
 
 // Target takes the files of a copy.
@@ -195,7 +197,9 @@ func (r *round) freeze() error {
 	if err := r.Journal.WaitDecided(r.ctx, at.Seq); err != nil {
 		return err
 	}
-	r.catalog, r.seq = cat, at.Seq
+	if r.catalog, r.seq = cat, at.Seq; r.Final {
+		r.seq = math.MaxUint64
+	}
 	sealed := map[uint64]bool{}
 	for f := range cat.Files() {
 		sealed[f.File] = true

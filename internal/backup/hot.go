@@ -43,11 +43,15 @@ func (r *round) sealedFile(f catalog.FileState) error {
 	}
 	r.report.Files++
 	return r.put(file.Name(), part{size: f.Size, sealed: true}, func(w io.Writer) ([]read.Damage, error) {
-		sum, index := uint64(0), sha256.New()
+		sum, index, footer := uint64(0), sha256.New(), []byte(nil)
 		whole, err := r.copy(w, file.Stored(), f.Size, func(off int64, b []byte) {
 			sum = segment.Checksum(sum, between(b, off, 0, f.DataEnd))
 			index.Write(between(b, off, f.DataEnd, f.Size-segment.FooterBytes)) // a hash does not fail
+			footer = append(footer, between(b, off, f.Size-segment.FooterBytes, f.Size)...)
 		})
+		if _, err := segment.DecodeFooter(footer, file.Nonce); err != nil {
+			whole = false
+		}
 		if err == nil && r.Beside {
 			err = gone(file.StillThere())
 		}
