@@ -251,11 +251,12 @@ func (v *View) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 	if err != nil {
 		return rep, err
 	}
+	v.reportTail(rep, o.Streams)
+	err = verifyTail(ctx, v.loaded.locator, nil, o, rep)
 	for _, d := range rep.Damage {
 		v.events.damage(KnownDamage{Damage: d}, v.events.emit)
 	}
-	v.reportTail(rep, o.Streams)
-	return rep, verifyTail(ctx, v.loaded.locator, nil, o, rep)
+	return rep, err
 }
 
 // confirm drops the damage in files and objects that are no longer part of the store: a running program may remove

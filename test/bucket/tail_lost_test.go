@@ -45,7 +45,7 @@ func TestTheOwnerReplacesATailThatHasLostAnObject(t *testing.T) {
 	}{
 		"deleted": {1, deleted, "list read check view restarted"}, "newest": {2, deleted, "list read check"},
 		"cut": {1, cut, "list read check"}, "archived": {0, nil, "list read check view restarted"},
-		"flipped": {1, kit.Flipped, "read"},
+		"flipped": {1, kit.Flipped, "read told"},
 	} {
 		for how := range strings.FieldsSeq(c.hows) {
 			kit.Run(t, name+"/"+how, func(t *testing.T) {
@@ -68,6 +68,10 @@ func TestTheOwnerReplacesATailThatHasLostAnObject(t *testing.T) {
 					expectNamed(t, v, "list", key)
 					expectNamed(t, v, "read", key)
 					return
+				case "told":
+					beside := d.Inspect(o)
+					expectNamed(t, beside, "read", key)
+					s.NoteDamage(beside.Damaged())
 				case "restarted":
 					s, st = kit.Reopen(t, d, s, o)
 					expectNamed(t, s, "list", key)
