@@ -30,8 +30,23 @@ type Cursor struct {
 	Epoch  uint64 // identifies the life of the store that accepted the record; 0 if no record was seen
 	Seq    Seq
 	// Digest is a hash of the record's time and contents. It is 0 if no record was seen, and in cursors of the first
-	// released version.
+	// released version. It is 1 if the record was passed unread, and Epoch is that of the last record seen: see Past.
 	Digest uint64
+}
+
+// passedDigest is the Digest of a cursor that Past has made. A record with this hash is compared by its life alone.
+const passedDigest = 1
+
+// Past returns the cursor that continues after record last, without having read the records between c and there. The
+// new cursor still notices a store that never had the record of c. A reader passes damaged records in this way.
+func (c Cursor) Past(last Seq) Cursor {
+	switch {
+	case last <= c.Seq:
+		return c
+	case lifeOf(c.Epoch) == 0:
+		return Cursor{Stream: c.Stream, Seq: last}
+	}
+	return Cursor{Stream: c.Stream, Epoch: c.Epoch, Seq: last, Digest: passedDigest}
 }
 
 var cursorTable = crc32.MakeTable(crc32.Castagnoli)
@@ -142,7 +157,7 @@ func (r *Reader) resume(c Cursor, b Bounds) error {
 	}
 	r.at = c
 	r.cursor.Seek(uint64(c.Seq + 1))
-	if c.Seq >= b.First && c.Epoch != 0 {
+	if c.Seq >= b.First && c.Epoch != 0 && c.Digest != passedDigest {
 		r.cursor.Seek(uint64(c.Seq)) // confirm reads the record again
 		r.resumes = true
 	}
@@ -188,8 +203,8 @@ func (r *Reader) other(found *segment.Record) string {
 }
 
 // failed turns an error of r.cursor into the error that the reader returns. It returns nil if the record after which
-// the reader resumes has just been trimmed, but no later record has. Damage is reported and then skipped: if the
-// damaged record is the one to confirm, the reader resumes without that check.
+// the reader resumes has just been trimmed, but no later record has. It also returns nil if only that record is
+// damaged, and resume has checked its life. Other damage is reported and then skipped.
 func (r *Reader) failed(err error) error {
 	var t *read.TrimmedError
 	var d *read.DamageError
@@ -199,9 +214,11 @@ func (r *Reader) failed(err error) error {
 		r.cursor.Seek(uint64(r.at.Seq) + 1)
 		return nil
 	case errors.As(err, &d):
-		r.resumes = false
-		if behind := Seq(r.cursor.Seq() - 1); behind != r.at.Seq {
-			r.at = Cursor{Stream: r.at.Stream, Seq: behind}
+		last := Seq(r.cursor.Seq() - 1)
+		seen := r.resumes && last == r.at.Seq && lifeOf(r.at.Epoch) != 0
+		r.resumes, r.at = false, r.at.Past(last)
+		if seen {
+			return nil
 		}
 	}
 	return r.translate(err)

@@ -334,8 +334,8 @@ func (r *Reader) problem(content []byte) error {
 		}
 		return nil
 	}
-	if p.Kind == "corrupt" && p.Last > r.at.Seq {
-		r.at = aof.Cursor{Stream: r.at.Stream, Seq: p.Last}
+	if p.Kind == "corrupt" {
+		r.at = r.at.Past(p.Last)
 	}
 	return f.err
 }
