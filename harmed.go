@@ -165,8 +165,14 @@ func (s *Store) damaged() (left []harm) {
 	isGivenUp := func(d *Damage) bool {
 		return slices.ContainsFunc(missing, func(m MissingRecords) bool { return m.settles(d) })
 	}
+	isBack := func(d *Damage) bool {
+		return d.Problem == noCopy && !slices.ContainsFunc(missing, func(m MissingRecords) bool {
+			some, _ := m.holds(d)
+			return some
+		})
+	}
 	for _, k := range h.all() {
-		if s.isOver(&k, now) || isGivenUp(&k.Damage) {
+		if s.isOver(&k, now) || isGivenUp(&k.Damage) || isBack(&k.Damage) {
 			h.forget(func(other *harm) bool { return *other == k })
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -205,8 +206,20 @@ func (c *Coordinator) noteHarmed() {
 
 // RecyclesHarmed reports whether a damaged hot file is about to be recycled, and no failure has prevented that.
 func (c *Coordinator) RecyclesHarmed() (due bool) {
-	c.cfg.Ledger.Read(func(cat *catalog.Catalog) { due = c.harmedFile(cat) != 0 })
+	c.cfg.Ledger.Read(func(cat *catalog.Catalog) { due = c.harmedFile(cat) != 0 || c.harmedLingers(cat) })
 	return due && c.LastError(Recycle) == nil && c.LastError(Snapshot) == nil
+}
+
+// harmedLingers reports whether the journal still has a damaged hot file whose recycling has been decided.
+func (co *core) harmedLingers(cat *catalog.Catalog) bool {
+	co.mu.Lock()
+	harmed := slices.Collect(maps.Keys(co.mu.harmed))
+	co.mu.Unlock()
+	unsealed, _ := co.cfg.Journal.OldestUnsealed()
+	return slices.ContainsFunc(harmed, func(file uint64) bool {
+		_, known := cat.File(file)
+		return !known && file < unsealed && co.cfg.Journal.Hot(file) != nil
+	})
 }
 
 // harmedFile is a damaged hot file whose pack has all that is looked for, 0 for none.

@@ -129,6 +129,11 @@ func (r *Recovery) sealedFile(s SealedFile) *File {
 		f.SetSize(s.Size)
 		f.InPacks = true
 		r.found.Notes = append(r.found.Notes, f.Name()+" is missing or not what it should be; its records are read from the pack they lie in too")
+		if c != nil && c.file.Size() == s.Size { // the disk has changed bytes, even if no record is lost
+			r.add(read.Damage{
+				File: f.Name(), Offset: s.DataEnd, Length: s.Size - s.DataEnd, Problem: "the footer does not verify",
+			})
+		}
 		return f
 	}
 	if c == nil {

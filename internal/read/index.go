@@ -21,6 +21,11 @@ func (f *File) ReadFooter(size int64) (*segment.Footer, error) {
 	if known != nil {
 		return known, nil
 	}
+	return f.StoredFooter(size)
+}
+
+// StoredFooter is ReadFooter that reads the file also if the footer is known. It notices later damage.
+func (f *File) StoredFooter(size int64) (*segment.Footer, error) {
 	if size < segment.HeaderBytes+segment.FooterBytes {
 		return nil, ErrNoFooter
 	}

@@ -237,7 +237,7 @@ func (v *Verifier) footer(f *File) ([]segment.Run, error) {
 	if f.State() != StateSealed {
 		return nil, nil
 	}
-	ft, err := f.ReadFooter(f.Size())
+	ft, err := f.StoredFooter(f.Size())
 	if errors.Is(err, ErrNoFooter) {
 		v.add(Damage{File: f.name, Offset: f.End(), Length: f.Size() - f.End(), Problem: "the footer does not verify"})
 		return nil, nil

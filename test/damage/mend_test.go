@@ -100,6 +100,9 @@ func TestWhatABackupDoesNotMend(t *testing.T) {
 		if err != nil || rep.Found != uint64(lost[0].Last+1-lost[0].First) {
 			t.Errorf("from a backup: %+v, %v", rep, err)
 		}
+		if known := s.Damaged(); len(known) > 0 {
+			t.Errorf("damage is listed after it was mended: %+v", known)
+		}
 		kit.ExpectSeqs(t, kit.Read(t, kit.Stream(t, s, "s"), aof.ReaderOptions{}), 1, kit.Stream(t, s, "s").Bounds().Durable)
 	})
 }
