@@ -9,6 +9,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
+	"github.com/aof2/aof/internal/read"
 )
 
 // MissingRecords are durable records of a stream that no copy has, neither on the disk nor in the bucket. They were
@@ -67,7 +68,7 @@ func missingAt(cat *catalog.Catalog, ranges []catalog.Range, file string) (missi
 
 // GiveUp ends the search for some of the records that Missing lists. From then on Verify and monitoring do not count
 // them as damage, and the damaged file may be removed. Reading them stays ErrCorrupt, unless Mend finds them in a
-// backup after all. Records that are not missing stay as they are.
+// backup after all. Records that are not missing stay as they are. Upload waits until the bucket knows of it.
 func (s *Store) GiveUp(ctx context.Context, records []MissingRecords) error {
 	if err := inTurn(ctx, &s); err != nil {
 		return err
@@ -100,6 +101,18 @@ var errNothingMissing = errors.New("none of these records is missing")
 
 // noCopy is what is wrong with records that are missing.
 const noCopy = "no copy has these records"
+
+// problemOf is what a reader says of damaged records. Records that were given up must not look like new damage.
+func problemOf(l *ledger.Ledger, ordinal uint32, d *read.DamageError) string {
+	var givenUp []catalog.Range
+	l.Read(func(c *catalog.Catalog) { _, givenUp = c.MissingOf(ordinal) })
+	for _, r := range givenUp {
+		if r.First <= d.First && d.Last <= r.Last {
+			return noCopy + ", and they were given up"
+		}
+	}
+	return d.Problem
+}
 
 func (m *MissingRecords) damage() Damage {
 	return Damage{File: m.File, Stream: m.Stream, First: m.First, Last: m.Last, Problem: noCopy}

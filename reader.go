@@ -470,7 +470,9 @@ func (r *Reader) translate(err error) error {
 	case errors.Is(err, journal.ErrClosed) || r.j.Closed() && errors.Is(err, fs.ErrClosed):
 		return ErrClosed
 	case errors.As(err, &d):
-		return &CorruptError{File: d.File, Offset: d.Offset, Stream: r.name, First: Seq(d.First), Last: Seq(d.Last), Problem: d.Problem}
+		c := &CorruptError{File: d.File, Offset: d.Offset, Stream: r.name, First: Seq(d.First), Last: Seq(d.Last)}
+		c.Problem = problemOf(r.epochs.ledger, r.lane.Ordinal, d)
+		return c
 	case errors.As(err, &t):
 		return &TrimmedError{First: Seq(t.First)}
 	case errors.As(err, &far):

@@ -87,10 +87,13 @@ func hiddenStream(dir, name string) error {
 	return &failure{
 		code: exitDamage,
 		what: fmt.Sprintf("no stream %s is known in %s, and damage may hide it", quoteName(name), dir),
-		do:   "restore the store from a backup. `aof verify` shows what is damaged, and " + readAlone,
+		do:   saveFirst + ". `aof verify` shows what is damaged, and " + readAlone,
 		err:  aof.ErrCorrupt,
 	}
 }
+
+// saveFirst is the advice where damage may hide records. An older backup lacks the records that came after it.
+const saveFirst = "save what is intact with `aof backup NEW_DIR` before you restore the store from a backup"
 
 // readAlone is what helps where a store does not know its records.
 const readAlone = "`aof cat --file` reads a file alone, streams without a name too"

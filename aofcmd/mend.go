@@ -30,7 +30,8 @@ are gone count as lost: if they were moved, or the bucket keeps versions, put th
 With --give-up, say that nobody looks any more for what is still missing. From then on it is no
 damage for verify, restore, the page of a server and its alerts, and the damaged files may go.
 Reading these records is an error, unless a backup mends them after all. On a terminal, mend
-lists them and asks first; --yes is the answer for those who know.
+lists them and asks first; --yes is the answer for those who know. It waits until the bucket
+knows what was given up.
 
 The exit code is 1 as long as records are missing that were not given up, or something stays
 damaged.
@@ -116,7 +117,13 @@ func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most nu
 				return err
 			}
 		}
-		return a.mended(&aof.MendReport{}, s.Missing())
+		rep := &aof.MendReport{}
+		if len(missing) > 0 { // until the bucket knows, a restore ends with 1
+			if err := s.Upload(ctx); !errors.Is(err, aof.ErrInvalid) { // which says that the store has no bucket
+				rep.UploadErr = err
+			}
+		}
+		return a.mended(rep, s.Missing())
 	})
 }
 
@@ -358,7 +365,7 @@ func (r mendReport) text(w io.Writer) {
 		fmt.Fprintln(w, "no record is known to be missing")
 	}
 	if r.UploadErr != "" {
-		fmt.Fprintf(w, "the bucket may lack what was mended until `aof upload` succeeds: %s\n", r.UploadErr)
+		fmt.Fprintf(w, "the bucket may lack what was mended or given up until `aof upload` succeeds: %s\n", r.UploadErr)
 	}
 }
 

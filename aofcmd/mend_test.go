@@ -36,7 +36,10 @@ func TestMendRepairsOrGivesUp(t *testing.T) {
 	r = restored.run("restore", "--from", bucket)
 	restored.wantFailure(r, exitDamage, "1 record is missing, which no object has")
 	restored.wantText(r.stdout, "record 6 is missing", "restored into")
-	restored.wantText(restored.ok("mend", "--give-up"), "record 6 is missing, and given up")
+	if r = restored.run("mend", "--give-up"); r.code != exitDone { // its first upload notes that the store has moved
+		t.Errorf("%+v", r)
+	}
+	restored.wantText(r.stdout, "record 6 is missing, and given up")
 	restored.ok("verify", "--tier", "all")
 
 	r = c.run("mend", backup, "--json", "--cold", bucket) // which the restored store has taken
@@ -47,6 +50,29 @@ func TestMendRepairsOrGivesUp(t *testing.T) {
 	c.ok("upload", "--cold", bucket, "--adopt")
 	if _, err := os.Stat(filepath.Join(backup, sealed.path)); err != nil {
 		t.Errorf("the backup has changed: %v", err)
+	}
+}
+
+func TestTheBucketAndReadersKnowWhatWasGivenUp(t *testing.T) {
+	c, bucket := layered(t), fileURL(t.TempDir())
+	sealed := c.takeApart(aof.FileSealed)
+	c.flip(sealed.path, sealed.ofKind(1)[2].off+frameHeaderBytes+5*recordHeaderBytes)
+	c.fails(exitDamage, []string{"records 6..6"}, "upload", "--cold", bucket)
+	report := decode[mendReport](t, c.ok("mend", "--give-up", "--json", "--cold", bucket))
+	c.wantText(newCLI(t).ok("restore", "--from", bucket, "--dry-run"), "given up")
+	c.wantFailure(c.run("cat", report.Lacks[0].Stream), exitDamage, "they were given up")
+}
+
+func TestMendFailsWhileASnapshotIsDamaged(t *testing.T) {
+	c := newCLI(t)
+	c.okPipe("a\n", "append", "s")
+	c.ok("seal")
+	backup := c.backedUp()
+	names, err := filepath.Glob(filepath.Join(c.dir, "snapshot", "0*"))
+	c.must(err)
+	c.flip("snapshot/"+filepath.Base(names[0]), 100)
+	if mend, verify := c.run("mend", backup), c.run("verify"); mend.code == exitDone && verify.code != exitDone {
+		t.Errorf("mend: %+v\nverify: %+v", mend, verify)
 	}
 }
 

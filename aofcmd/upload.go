@@ -39,8 +39,9 @@ disk first, with aof hydrate. A running program that was given the empty bucket 
 with --adopt.
 
 If a copy of this store was used with the same bucket, or a store was restored from it, the
-bucket is theirs. --adopt takes it back for this directory, once it has looked that nothing is
-missing; the other store can no longer change it. It also confirms that a store which was
+bucket is theirs. --adopt takes it back, if it has the objects that this directory needs; the
+other store can no longer change it. Records that this directory lacks are dropped from the
+bucket: save them first, with aof cat --bucket. --adopt also confirms that a store which was
 copied or moved has no other copy in use, so that the bucket need not keep what another one
 may need. And it writes the object "owner" anew if that is gone; remove a damaged one first.
 

@@ -201,10 +201,10 @@ func (r *verifyReport) verdict() error {
 		f.do = "the bucket has no object of this store: see that --cold or the settings name the right one, and that it is mounted"
 	case r.Hidden && len(r.Damage) == 0:
 		f.what = "nothing that is known of stream " + quoteName(r.Streams[0]) + " is damaged, but damage elsewhere may hide records of it"
-		f.do = "restore the store from a backup. `aof verify` shows what is damaged"
+		f.do = saveFirst + ". `aof verify` shows what is damaged"
 	case r.Hidden:
 		f.what += ", and records may be hidden there: whose and how many is not known"
-		f.do = "restore the store from a backup. What `aof ls` still shows can be read, and " + readAlone
+		f.do = saveFirst + ". What `aof ls` still shows can be read, and " + readAlone
 	case r.OK:
 		return nil
 	default:
