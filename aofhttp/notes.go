@@ -2,13 +2,14 @@ package aofhttp
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"time"
 
 	"github.com/aof2/aof"
@@ -27,15 +28,61 @@ const (
 )
 
 // notes are what a history leaves for the next program, as JSON behind gzip, whose checksum says whether they are whole.
+// They name no stream, because Forget does not reach them.
 type notes struct {
 	Lives    []life        `json:"lives"`
 	Samples  []wire.Sample `json:"samples"`
 	Since    time.Time     `json:"since"` // when damage began to be remembered
 	Verified time.Time     `json:"verified"`
-	Damage   []aof.KnownDamage
+	Damage   []notedDamage
 	Events   []wire.Event `json:"events"`
 	Steady   []uint32     `json:"steady,omitempty"` // the streams that always have records
 	Closed   bool         `json:"closed"`           // these are the last that the program left
+}
+
+// notedDamage is damage whose stream is given by its id. Released versions have left the name in its place.
+type notedDamage struct {
+	aof.KnownDamage
+	ID uint32 `json:",omitempty"`
+}
+
+// namedStream is how errors and events name a stream.
+var namedStream = regexp.MustCompile(`stream "(?:[^"\\]|\\.)*"`)
+
+// withoutNames returns the damage that a store knows of, for the notes.
+func withoutNames(store *aof.Store) (noted []notedDamage) {
+	for _, d := range store.Damaged() {
+		noted = append(noted, notedDamage{KnownDamage: d})
+	}
+	if noted == nil {
+		return nil
+	}
+	ids := map[string]uint32{}
+	for name, info := range store.Streams() {
+		ids[name] = info.ID
+	}
+	for i, d := range noted {
+		noted[i].ID, noted[i].Stream = ids[d.Stream], ""
+	}
+	return noted
+}
+
+// withNames undoes withoutNames. It leaves out deleted streams, and damage in no file, of which nobody would know when
+// it is over.
+func withNames(store *aof.Store, noted []notedDamage) (damage []aof.KnownDamage) {
+	if noted == nil {
+		return nil
+	}
+	names := map[uint32]string{}
+	for name, info := range store.Streams() {
+		names[info.ID] = name
+	}
+	for _, d := range noted {
+		if d.Stream = cmp.Or(d.Stream, names[d.ID]); (d.ID == 0 || d.Stream != "") && (d.File != "" || d.Write) {
+			damage = append(damage, d.KnownDamage)
+		}
+	}
+	return damage
 }
 
 // recall begins with the notes of the last program, and returns its events. What is from a time that has not come yet was written by another clock.
@@ -44,8 +91,8 @@ func (h *History) recall(now time.Time) []wire.Event {
 	if err != nil || n.Since.IsZero() {
 		return nil
 	}
-	h.store.NoteDamage(slices.DeleteFunc(n.Damage, func(d aof.KnownDamage) bool { return d.File == "" && !d.Write })) // nobody would know when that is over
-	if n.Since.After(now) {                                                                                           // the clock went back, which mends no damage
+	h.store.NoteDamage(withNames(h.store, n.Damage))
+	if n.Since.After(now) { // the clock went back, which mends no damage
 		return nil
 	}
 	for _, l := range n.Lives {
@@ -128,7 +175,12 @@ func (h *History) notes(now time.Time) *notes {
 	h.mu.Unlock()
 	n.Events, _ = h.events.after(0)
 	n.Events = n.Events[max(0, len(n.Events)-noteEvents):]
-	n.Damage, n.Steady = h.store.Damaged(), h.pulses.steady()
+	for i := range n.Events {
+		for _, text := range []*string{&n.Events[i].Detail, &n.Events[i].Error, &n.Events[i].Why} {
+			*text = namedStream.ReplaceAllString(*text, "a stream")
+		}
+	}
+	n.Damage, n.Steady = withoutNames(h.store), h.pulses.steady()
 	h.watch.mu.Lock()
 	defer h.watch.mu.Unlock()
 	n.Since, n.Verified, h.watch.noted = h.watch.since, h.watch.verified, len(n.Damage) > 0

@@ -1,6 +1,9 @@
 package aofhttp_test
 
 import (
+	"bytes"
+	"compress/gzip"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -215,6 +218,30 @@ func TestTheFirstLookTellsHowMuchIsWritten(t *testing.T) {
 		pass(time.Minute)
 		if got := l.now().Second; got == nil || *got != (wire.Rates{}) {
 			t.Errorf("when nothing comes any more: %+v", got)
+		}
+	})
+}
+
+// Forget does not reach the file of the history.
+func TestTheHistoryNamesNoDamagedStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := begin(t)
+		l.disk.ExpectDamage()
+		l.fill("private", 9, 1000)
+		synctest.Wait()
+		file := l.store.Files()[0]
+		l.disk.FlipBit(file.Path, 8*(file.DataBytes-500))
+		l.ask(t.Context(), 200, "POST", "/v1/store/verify", "")
+		synctest.Wait()
+		l.end()
+		written, _ := os.ReadFile(l.file)
+		z, err := gzip.NewReader(bytes.NewReader(written))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, err := io.ReadAll(z)
+		if err != nil || bytes.Contains(text, []byte("private")) || !bytes.Contains(text, []byte("records 9..9")) {
+			t.Errorf("%s, %v", text, err)
 		}
 	})
 }
