@@ -4,7 +4,7 @@ import "time"
 
 // FormatVersion is the version of the files this package writes. Open refuses a directory that needs a newer one. It is
 // the only constant whose value can change in a later version, and it only grows.
-const FormatVersion = 2
+const FormatVersion = 3
 
 // Seq numbers the records of one stream: 1, 2, 3 and so on. 0 means none.
 type Seq uint64

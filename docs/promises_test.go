@@ -92,8 +92,8 @@ func TestEveryReleasedFormatIsStillOpened(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := regexp.MustCompile(`(?m)^\| \d+.* \| (?:commit )?([0-9a-f]{7,}|v[0-9.]+|the next release) \|$`).FindAllStringSubmatch(string(page), -1)
-	if len(rows) < 2 {
-		t.Fatalf("format.md lists %d formats", len(rows))
+	if len(rows) != aof.FormatVersion {
+		t.Fatalf("format.md lists %d formats, and FormatVersion is %d", len(rows), aof.FormatVersion)
 	}
 	for _, row := range rows {
 		stores, err := filepath.Glob("../test/released/testdata/" + row[1] + "/*.json")
