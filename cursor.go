@@ -143,6 +143,25 @@ func (st *Stream) CursorAfter(ctx context.Context, seq Seq) (Cursor, error) {
 // Deprecated: use CursorAfter.
 func (st *Stream) Cursor(seq Seq) (Cursor, error) { return st.CursorAfter(context.Background(), seq) }
 
+// anchor is for a reader that was placed after the newest record. Its cursor may be saved before it reads any record,
+// and still has to notice a store that went back. So anchor reads the newest record, unless that needs a request.
+func (r *Reader) anchor() {
+	seq := uint64(r.at.Seq)
+	if r.at.Epoch != 0 || seq != r.lane.Durable() || seq < r.lane.First() {
+		return
+	}
+	c := r.j.Records.Cursor(&r.lane.Stream, seq)
+	defer c.Release()
+	c.CountIn(r.account)
+	c.Want(read.Wanted{End: seq})
+	if c.FillLocal() != nil {
+		return // the caller has not asked for this record
+	}
+	if rec, err := c.Next(); err == nil {
+		r.at.Epoch, r.at.Digest = r.epochs.of(rec.Place, c.Epoch()), rec.Fingerprint()
+	}
+}
+
 // resume positions the reader so that it continues after c.
 func (r *Reader) resume(c Cursor, b Bounds) error {
 	switch {

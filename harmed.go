@@ -232,6 +232,9 @@ func (s *Store) spared(d *KnownDamage, places []PlaceInfo) bool {
 		met := slices.DeleteFunc(slices.Clone(places), func(p PlaceInfo) bool { return p.Last < d.First || p.First > d.Last })
 		return len(met) > 0 && !slices.ContainsFunc(met, func(p PlaceInfo) bool { return p.Tier == "" })
 	}
+	if path.Dir(d.File) == snapshot.Dir || cold.IsSnapshot(d.File) {
+		return false // the number in its name is not the id of a pack
+	}
 	id, spared, file := idIn(d.File), false, uint64(0)
 	s.ledger.Read(func(c *catalog.Catalog) {
 		if path.Dir(d.File) == journal.Dir {

@@ -19,7 +19,6 @@ import (
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
-	"github.com/aof2/aof/internal/snapshot"
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
@@ -79,7 +78,7 @@ func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendR
 	known := s.Damaged()
 	report.Damaged = slices.DeleteFunc(report.Damaged, func(file string) bool {
 		left := slices.ContainsFunc(known, func(d KnownDamage) bool {
-			return d.File == file && (!d.Spared || d.isInBucket() || path.Dir(file) == snapshot.Dir)
+			return d.File == file && (!d.Spared || d.isInBucket())
 		})
 		if !left && backup != nil && report.UploadErr == nil && path.Dir(file) == "packs" {
 			report.Uploaded = append(report.Uploaded, file)

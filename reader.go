@@ -214,6 +214,7 @@ func (r *Reader) Seek(seq Seq) error {
 // jump is stand for a seek: it also notes that the reader no longer reads in order.
 func (r *Reader) jump(seq Seq) {
 	r.stand(seq)
+	r.anchor()
 	r.jumped = true
 	r.want()
 }

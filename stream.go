@@ -401,6 +401,9 @@ func (st *Stream) reader(ctx context.Context, o ReaderOptions) (*Reader, error) 
 				err = v.notYet(c, err)
 			}
 		}
+		if err == nil && o.FromCursor == (Cursor{}) {
+			r.anchor()
+		}
 		return r, err
 	})
 }

@@ -217,6 +217,9 @@ func (v *View) Reader(name string, o ReaderOptions) (*Reader, error) {
 		return nil, err
 	}
 	r.end, r.lends = true, lendsOf(v.fs)
+	if o.FromCursor == (Cursor{}) {
+		r.anchor()
+	}
 	return r, nil
 }
 

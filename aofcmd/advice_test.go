@@ -25,7 +25,7 @@ func TestTheAdviceAfterDamageFitsTheDamage(t *testing.T) {
 				c.t.Fatalf("the needle is in %s", path)
 			}
 			c.write(path, at, []byte("O"))
-		}, []string{"1 range is damaged\n", "all other records can be read: `aof cat orders --from 2` begins behind the first damage. `aof mend BACKUP` takes the rest from a backup"}, "hidden"},
+		}, []string{"1 range is damaged\n", "all other records can be read: `aof cat orders --keep-going` passes over the damage. `aof mend BACKUP` takes the rest from a backup"}, "hidden"},
 		{
 			"an index", func(c *cli, sealed, _ hotFile) { c.flip(sealed.path, sealed.end+60) },
 			[]string{"1 range is damaged\n", "no record is harmed, all can be read, and the store can stay in use", "`aof mend BACKUP`"},

@@ -142,9 +142,7 @@ func (a *app) info(ctx context.Context, v *aof.View, name string) error {
 		if slices.Contains(report.Pinned, name) {
 			rows = append(rows, "pins\tthe oldest sealed file that lies in no pack")
 		}
-		if info.Missing > 0 {
-			rows = append(rows, fmt.Sprintf("missing\t%s: `aof mend` lists them", plural(info.Missing, "record")))
-		}
+		rows = append(rows, missingRows(info.Missing)...)
 		if info.Bounds.First > 1 {
 			rows = append(rows, fmt.Sprintf("trimmed\tbefore seq %d", info.Bounds.First))
 		}
@@ -153,6 +151,14 @@ func (a *app) info(ctx context.Context, v *aof.View, name string) error {
 		}
 		table(w, append(rows, sendsRows(&a.clock, sends)...)...)
 	})
+}
+
+// missingRows returns the row about records that no copy has, if there are any.
+func missingRows(records uint64) []string {
+	if records == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("missing\t%s: `aof mend` lists them", plural(records, "record"))}
 }
 
 // measurePace reads the first and the last record for their times. Damage there

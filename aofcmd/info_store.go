@@ -43,13 +43,13 @@ file that is in no pack, and "pins warm" those with records in the oldest pack o
 Trim these streams first.
 
 With --json, oldest_seconds is absent if it is not known, only_here_records without a
-bucket, and full, which says why there is no room, if there is some:
+bucket, missing if no record is, and full, which says why there is no room, if there is some:
   {"dir":"d","snapshot":false,"streams":2,"hot_bytes":67108864,"files":1,
    "warm_bytes":9000,"warm_packs":1,"cold_bytes":0,"cold_packs":0,
    "only_here_records":12,"queues":{"seal":{"waiting":0},"cut":{"waiting":1,"oldest_seconds":12.5},
    "upload":{"waiting":0},"erase":{"waiting":0}},"clear_packs":1,"clear_bytes":9000,
    "clear_since":"2026-12-20T03:49:07Z","full":"why","pinned_by":["s"],
-   "packs_pinned_by":["t"],"bucket_gone":"/mnt/bucket"}`
+   "packs_pinned_by":["t"],"bucket_gone":"/mnt/bucket","missing":1}`
 
 type storeReport struct {
 	viewReport
@@ -59,6 +59,7 @@ type storeReport struct {
 	tiersReport
 	OnlyHere *uint64      `json:"only_here_records,omitempty"` // durable, and not in the bucket; absent when there is none
 	Gone     string       `json:"bucket_gone,omitempty"`       // the directory to which packs were uploaded, if it is not there
+	Missing  uint64       `json:"missing,omitempty"`           // records that no copy has
 	Queues   queuesReport `json:"queues"`
 	clearReport
 	Full    string   `json:"full,omitempty"`  // why no further file of the journal can be made
@@ -111,8 +112,8 @@ type queuesReport struct {
 func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 	q := v.Queues()
 	r := storeReport{viewReport: reportView(a.dir, v), Queues: queuesReport{wire.OfQueue(q.Seal), wire.OfQueue(q.Cut), wire.OfQueue(q.Upload), wire.OfQueue(q.Erase)}, Pinned: v.Pinned(), PinWarm: pinnedPack(v)}
-	for range v.Streams() {
-		r.Streams++
+	for _, s := range v.Streams() {
+		r.Streams, r.Missing = r.Streams+1, r.Missing+s.Missing
 	}
 	for _, f := range v.Files() {
 		r.Files, r.Hot = r.Files+1, r.Hot+f.Bytes
@@ -173,7 +174,7 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 		if a.bucket != "" || follows(a) {
 			rows = knownToBucket(rows)
 		}
-		table(w, slices.Concat(rows, sendsRows(&a.clock, r.Sends), r.sendersReport.rows(&a.clock))...)
+		table(w, slices.Concat(rows, missingRows(r.Missing), sendsRows(&a.clock, r.Sends), r.sendersReport.rows(&a.clock))...)
 	})
 }
 

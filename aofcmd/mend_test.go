@@ -127,7 +127,7 @@ func (c *cli) backedUp() (backup string) {
 	return backup
 }
 
-// harmPack changes a byte in the middle of the first pack in a directory, and returns its path.
+// harmPack changes two bytes in the middle of the first pack in a directory, and returns its path.
 func (c *cli) harmPack(dir string) string {
 	c.t.Helper()
 	packs, err := filepath.Glob(filepath.Join(dir, "*.zst"))
@@ -135,6 +135,7 @@ func (c *cli) harmPack(dir string) string {
 	b, err := os.ReadFile(packs[0])
 	c.must(err)
 	b[len(b)/2] ^= 1
+	b[len(b)/2+1] ^= 1
 	c.must(os.Chmod(packs[0], 0o600))
 	c.must(os.WriteFile(packs[0], b, 0o600))
 	return packs[0]
@@ -195,6 +196,7 @@ func TestForgetNamesWhatItGivesUp(t *testing.T) {
 	c.okPipe("more\n", "append", "bob", "--hot-only") // or a pack may have the record
 	c.harm(strings.Fields(records)[99])
 	c.fails(exitDamage, nil, "upload")
+	c.wantText(c.ok2("info"), "1 record: `aof mend` lists them")
 	c.wantText(c.ok2("forget", "ann", "--dry-run"), "would be given up", "bob: record 100 is missing")
 	if plan := decode[forgetPlan](t, c.dry("forget", "bob", "--json")); len(plan.GivenUp) > 0 {
 		t.Errorf("what is forgotten is given up: %+v", plan)

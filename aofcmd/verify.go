@@ -192,7 +192,7 @@ func (r *verifyReport) verdict() error {
 	behind := ""
 	for _, d := range r.rest {
 		if d.First > 0 && d.Stream != "" {
-			behind = fmt.Sprintf("`aof cat %s --from %d` begins behind the first damage", quoteName(d.Stream), d.Last+1)
+			behind = fmt.Sprintf("`aof cat %s --keep-going` passes over the damage", quoteName(d.Stream))
 			break
 		}
 	}

@@ -82,7 +82,7 @@ func TestDamageIsOverWhenNobodyCanReadTheRecords(t *testing.T) {
 		l.disk.ExpectDamage()
 		file, pack := l.store.Files()[0], l.store.Packs()[0] // both, so that neither can be mended
 		l.disk.FlipBit(file.Path, 8*(file.DataBytes/2)+3)
-		l.disk.FlipBit(pack.Path, 8*pack.Bytes/2)
+		l.disk.Write(pack.Path, []byte("harm"), pack.Bytes/2)
 		found := l.verify()
 		if len(found) != 1 || !found[0].Urgent || !strings.Contains(found[0].What, `of "s" cannot be read`) {
 			t.Fatalf("nobody can read some records: %+v", found)

@@ -75,20 +75,20 @@ func (ct *cutter) cutFor(a Action) error {
 	return ct.cut(a.File)
 }
 
-// mendsTable gives a damaged pack on the disk a new seek table, and reports whether the pack is now intact. Without its
-// table, none of its records can be read.
-func (ct *cutter) mendsTable(pack uint64) bool {
+// mendsAlone repairs a damaged pack on the disk from its own bytes, and reports whether that made the pack intact.
+func (ct *cutter) mendsAlone(pack uint64) bool {
 	var p catalog.PackState
 	var f catalog.PackFile
 	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) { p, _ = cat.Pack(pack); f, _ = cat.PackFile(pack) })
 	k := packer{c: ct}
 	known := packs.Known{ID: pack, Size: p.Size, Raw: f.Raw, Checksum: p.Checksum}
-	if p.Evicted || ct.cfg.Warm.Sound(pack) || ct.cfg.Warm.RepairTable(known, p.Hash, k.pass) != nil {
+	if p.Evicted || ct.cfg.Warm.Sound(pack) || ct.cfg.Warm.RepairAlone(known, p.Hash, k.pass) != nil {
 		return false // the pack is then made again from its readable records, which reports the same error
 	}
 	ct.forgetRefill(pack)
 	ct.mover.IsBack(pack)
-	ct.event(Event{Action: Action{Kind: Cut, File: p.File, Pack: pack}, Detail: fmt.Sprintf("the seek table of pack %d was damaged, and was made anew", pack)})
+	detail := fmt.Sprintf("pack %d was damaged, and was repaired without a loss", pack)
+	ct.event(Event{Action: Action{Kind: Cut, File: p.File, Pack: pack}, Detail: detail})
 	return true
 }
 

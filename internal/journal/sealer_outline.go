@@ -80,7 +80,7 @@ func (f *File) putOutline(o segment.Outline) error {
 func (sl *Sealer) TellDamage(f *File) error {
 	damage, err := sl.Records.Alone(context.Background(), f.File)
 	for _, d := range damage {
-		if d.First == 0 && !f.unread {
+		if d.First == 0 && !f.unread && d.Offset < f.End() {
 			continue // Open has read the file and reported its damage; this may be a mark that was never synced
 		}
 		sl.event(Event{Kind: Damaged, File: f.ID, Damage: &d})

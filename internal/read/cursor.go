@@ -362,8 +362,10 @@ func (c *Cursor) load(r *Run, where *located) error {
 	if c.reach == reachFrames && c.fetchFront(r.File, p) {
 		return nil
 	}
-	if p.off+p.n > r.File.Size() { // do not trust the index with the size of an allocation
+	if left := r.File.Size() - p.off; left <= 0 {
 		return c.damage(p.off, p.n, p.last, "the file is too short")
+	} else if left < p.n { // the file was cut short, or the index is wrong; whole frames before the end can be read
+		p.n, narrowed = left, true
 	}
 	more, total := c.gather(r, where, behind, p)
 	b := c.memory(total)

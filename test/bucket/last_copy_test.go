@@ -331,7 +331,7 @@ func TestAHotFileStaysWhosePackIsInDoubt(t *testing.T) {
 			}
 			d, s, st := kit.Several(t, o)
 			p := s.Packs()[1]
-			d.FlipBit(p.Path, 8*p.Bytes/2)
+			kit.HarmPack(d, p.Path)
 			if bucket.SetScript(nil); uploads {
 				_ = s.Upload(kit.Ctx) // the error depends on whether the pack was cut again by then
 			} else {

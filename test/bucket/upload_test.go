@@ -126,7 +126,7 @@ func TestDamageKeepsNothingElseFromTheBucket(t *testing.T) {
 		p := s.Packs()[0]
 		kit.Expect(t, "close", s.Close(), nil)
 		d.ExpectDamage()
-		d.FlipBit(p.Path, 8*p.Bytes/2)
+		kit.HarmPack(d, p.Path)
 		bucket := objecttest.NewMemory()
 		s, st = kit.Open(t, d, kit.Cold(bucket))
 		kit.Fill(t, st, 1, 10)

@@ -57,7 +57,7 @@ func TestAPackAndItsFileAreDamaged(t *testing.T) {
 			kit.Expect(t, "close", s.Close(), nil)
 			backup := d.Copy()
 			d.ExpectDamage()
-			d.FlipBit(p.Path, 4*int64(len(d.Read(p.Path))))
+			kit.HarmPack(d, p.Path)
 			d.FlipBit(path, 8*int64(strings.Index(string(d.Read(path)), "record 2.")))
 			o := aoftest.Small()
 			o.Cold = objecttest.NewMemory()

@@ -127,7 +127,7 @@ func TestDamageToAPackIsKnownUntilItIsReplaced(t *testing.T) {
 		d.ExpectDamage()
 		places := st.Places()
 		p := places[slices.IndexFunc(places, func(p aof.PlaceInfo) bool { return p.Tier == aof.TierWarm && p.Key != "" })]
-		d.FlipBit(p.Path, 8*int64(len(d.Read(p.Path))/2))
+		kit.HarmPack(d, p.Path)
 		kit.Read(t, st, aof.ReaderOptions{From: p.First, To: p.Last})
 		if found := s.Damaged(); len(found) != 1 || found[0].File != p.Path || !found[0].Spared || s.Stats().Damage != 1 {
 			t.Errorf("the bucket has it too: %+v", found)

@@ -85,7 +85,7 @@ func TestWhatABackupDoesNotMend(t *testing.T) {
 		s = d.Open(aoftest.Small())
 		pack := s.Packs()[0].Path
 		for _, disk := range []*aoftest.Disk{d, bad} {
-			disk.FlipBit(pack, 4*int64(len(disk.Read(pack))))
+			kit.HarmPack(disk, pack)
 		}
 		rep, err := s.Mend(kit.Ctx, bad.Inspect(nil), aof.VerifyOptions{})
 		lost := s.Missing()
@@ -216,7 +216,7 @@ func TestADamagedPackKeepsNoOthersFromTheBucket(t *testing.T) {
 		o.Cold = objecttest.NewMemory()
 		s = d.Open(o)
 		pack := s.Packs()[0].Path
-		d.FlipBit(pack, 4*int64(len(d.Read(pack))))
+		kit.HarmPack(d, pack)
 		kit.Expect(t, "upload", s.Upload(kit.Ctx), aof.ErrCorrupt)
 		missing := s.Missing()
 		restored := aoftest.NewDisk(t)

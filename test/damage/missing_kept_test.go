@@ -161,35 +161,6 @@ func TestWhatWasGivenUpIsMended(t *testing.T) {
 	})
 }
 
-// Whichever byte of its seek table is wrong, a pack without another copy loses no record, and gets into the bucket.
-func TestADamagedSeekTableCostsNoRecord(t *testing.T) {
-	for behind := 1; behind <= 41; behind += 4 { // its end, two entries, and its beginning
-		synctest.Test(t, func(t *testing.T) {
-			d, s, st := kit.Active(t, aoftest.Small())
-			kit.Fill(t, st, 9, 100)
-			kit.Expect(t, "seal", s.Seal(kit.Ctx), nil)
-			synctest.Wait()
-			file, pack := s.Files()[0].Path, s.Packs()[0]
-			for slices.ContainsFunc(s.Files(), func(f aof.FileInfo) bool { return f.Path == file }) {
-				kit.FillRounds(t, s, st, 1)
-				synctest.Wait()
-			}
-			had := map[string]aof.Seq{st.Name(): st.Bounds().Durable}
-			kit.Expect(t, "close", s.Close(), nil)
-			d.FlipBit(pack.Path, 8*(pack.Bytes-int64(behind)))
-			s = d.Open(kit.Cold(objecttest.NewMemory()))
-			_ = s.Upload(kit.Ctx) // it meets the damage
-			synctest.Wait()
-			kit.Expect(t, "upload", s.Upload(kit.Ctx), nil)
-			expectMissing(t, s)
-			expectAll(t, s, had)
-			if rep, err := s.Verify(kit.Ctx, aof.VerifyOptions{Cold: true}); err != nil || len(rep.Damage) > 0 {
-				t.Errorf("%d bytes before the end: %+v, %v", behind, rep, err)
-			}
-		})
-	}
-}
-
 // A hot file that is gone is no other copy of its damaged pack.
 func TestAFileThatIsGoneSparesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

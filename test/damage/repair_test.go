@@ -33,7 +33,7 @@ func TestADamagedPackIsReplaced(t *testing.T) {
 			packs := s.Packs()
 			kit.Expect(t, "close", s.Close(), nil)
 			d.ExpectDamage()
-			d.FlipBit(packs[0].Path, 8*packs[0].Bytes/2)
+			kit.HarmPack(d, packs[0].Path)
 			d.Remove(packs[1].Path)
 			s = d.Open(o)
 			st = kit.Stream(t, s, "s")
@@ -65,7 +65,7 @@ func TestADamagedPackStaysWhereTheBucketHasNoBetter(t *testing.T) {
 		kit.Expect(t, "hydrate", st.Hydrate(kit.Ctx, aof.HydrateOptions{}), nil)
 		p := s.Packs()[0]
 		d.ExpectDamage()
-		d.FlipBit(p.Path, 8*p.Bytes/2)
+		kit.HarmPack(d, p.Path)
 		bucket.Tamper(p.Key, func(b []byte) []byte { b[len(b)/3] ^= 1; return b })
 		harmed := string(d.Read(p.Path))
 		kit.Expect(t, "hydrate", st.Hydrate(kit.Ctx, aof.HydrateOptions{Verify: true}), aof.ErrCorrupt)
@@ -86,7 +86,7 @@ func TestADamagedPackStaysWhereTheBucketHasNoBetter(t *testing.T) {
 // What is damaged here and was not uploaded yet cannot come from the bucket: Hydrate says so, and brings the rest.
 func TestWhatIsDamagedBeforeItsUploadCannotBeHydrated(t *testing.T) {
 	for name, harm := range map[string]func(d *aoftest.Disk, p aof.PackInfo){
-		"damaged": func(d *aoftest.Disk, p aof.PackInfo) { d.FlipBit(p.Path, 8*p.Bytes/2) },
+		"damaged": func(d *aoftest.Disk, p aof.PackInfo) { kit.HarmPack(d, p.Path) },
 		"missing": func(d *aoftest.Disk, p aof.PackInfo) { d.Remove(p.Path) },
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -127,7 +127,7 @@ func TestDamageToBothCopiesCostsWhatNeitherHas(t *testing.T) {
 		d.ExpectDamage()
 		f, p := s.Files()[0], s.Packs()[0]
 		d.FlipBit(f.Path, 8*(f.DataBytes/2)+3)
-		d.FlipBit(p.Path, 8*(p.Bytes/2))
+		kit.HarmPack(d, p.Path)
 		refused, seen := lost(t, st)
 		if all := int(st.Bounds().Durable); len(refused) != 1 || seen != all-1 {
 			t.Errorf("records %v are refused, and %d of %d read", refused, seen, all)
@@ -147,7 +147,7 @@ func TestAPackThatIsWholeNowhereIsCutAgain(t *testing.T) {
 			packs := s.Packs()
 			was := d.Contents()
 			if o.Cold == nil {
-				d.FlipBit(packs[0].Path, 8*packs[0].Bytes/2)
+				kit.HarmPack(d, packs[0].Path)
 				d.Remove(packs[1].Path)
 			} else {
 				kit.Expect(t, "upload", s.Upload(kit.Ctx), nil)
@@ -195,7 +195,7 @@ func TestAPackThatIsCutAgainWhileItIsVerifiedIsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, s, _ := kit.Several(t, aoftest.Small())
 		p := s.Packs()[0]
-		d.FlipBit(p.Path, 8*p.Bytes/2)
+		kit.HarmPack(d, p.Path)
 		rep, err := s.Verify(kit.Ctx, aof.VerifyOptions{})
 		if err != nil || rep.NotRead != 0 || rep.Packs != len(s.Packs()) {
 			t.Errorf("of %d packs: %+v, %v", len(s.Packs()), rep, err)

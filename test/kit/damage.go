@@ -25,3 +25,10 @@ func Scribble(d *aoftest.Disk, f aof.FileInfo) {
 		d.Write(f.Path, []byte{b[off] ^ 0xff}, off)
 	}
 }
+
+// HarmPack changes two bytes in the middle of a pack. A store could undo the change of one byte without another copy.
+func HarmPack(d *aoftest.Disk, path string) {
+	middle := 4 * int64(len(d.Read(path)))
+	d.FlipBit(path, middle)
+	d.FlipBit(path, middle+8)
+}

@@ -149,7 +149,7 @@ func TestPlacesShowDamageThatWasFound(t *testing.T) {
 		harm := func(which func(aof.PlaceInfo) bool) aof.PlaceInfo {
 			all := st.Places()
 			p := all[slices.IndexFunc(all, which)]
-			d.FlipBit(p.Path, 8*int64(len(d.Read(p.Path))/2))
+			kit.HarmPack(d, p.Path)
 			return p
 		}
 		lone := harm(func(p aof.PlaceInfo) bool { return p.Tier == aof.TierWarm && p.Key == "" })
@@ -195,7 +195,7 @@ func TestPlacesForgetDamageThatWasMended(t *testing.T) {
 		}
 
 		kit.Expect(t, "hydrate", st.Hydrate(kit.Ctx, aof.HydrateOptions{From: p.First, To: p.Last}), nil)
-		d.FlipBit(p.Path, 8*int64(len(d.Read(p.Path))/2))
+		kit.HarmPack(d, p.Path)
 		_, err = s.Verify(kit.Ctx, aof.VerifyOptions{})
 		kit.Expect(t, "verify", err, nil)
 		if !slices.ContainsFunc(st.Places(), func(at aof.PlaceInfo) bool { return at.Pack == p.Pack && at.Tier == aof.TierCold }) {

@@ -2,10 +2,12 @@ package warm
 
 import (
 	"fmt"
+	"io"
 	"io/fs"
 
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/seekable"
+	"github.com/aof2/aof/internal/segment"
 )
 
 // Repair replaces the file of a local pack that is not Sound. It makes the new file from fetched bytes, as Hydrate
@@ -47,16 +49,46 @@ func (t *Tier) repair(k packs.Known, sum [32]byte, pass Pass, fetch func(put fun
 	return nil
 }
 
-// RepairTable is Repair for a pack in which only the seek table is damaged. The table is rebuilt from the frames. If
-// more is damaged, the error is packs.ErrDamaged or seekable.ErrDamaged.
-func (t *Tier) RepairTable(k packs.Known, sum [32]byte, pass Pass) error {
+// RepairAlone is Repair without another copy. It undoes the change of a single byte, which the pack's checksum locates,
+// or else rebuilds the seek table from the frames. If more is damaged, the error is packs.ErrDamaged or
+// seekable.ErrDamaged.
+func (t *Tier) RepairAlone(k packs.Known, sum [32]byte, pass Pass) error {
 	return t.Repair(k, sum, pass, func(put func(b []byte) error) error {
 		p, err := t.Pack(k.ID) // the pack stays, because its id is busy
 		if err != nil {
 			return err
 		}
-		return seekable.WithNewTable(p.Stored(), k.Size, put)
+		var got uint64
+		err = eachBlock(p.Stored(), k.Size, func(_ int64, b []byte) error {
+			got = segment.Checksum(got, b)
+			return pass.next(len(b))
+		})
+		changed, flipped := segment.ChangedByte(k.Size, got, k.Checksum)
+		if err != nil || flipped == 0 { // the bytes that cannot be read may all belong to the table
+			return seekable.WithNewTable(p.Stored(), k.Size, put)
+		}
+		return eachBlock(p.Stored(), k.Size, func(off int64, b []byte) error {
+			if i := changed - off; i >= 0 && i < int64(len(b)) {
+				b[i] ^= flipped
+			}
+			return put(b)
+		})
 	})
+}
+
+// eachBlock reads size bytes in order, and calls each with every block and its offset.
+func eachBlock(r io.ReaderAt, size int64, each func(off int64, b []byte) error) error {
+	b := make([]byte, min(size, 256<<10))
+	for off := int64(0); off < size; off += int64(len(b)) {
+		b = b[:min(int64(len(b)), size-off)]
+		if n, err := r.ReadAt(b, off); n < len(b) {
+			return err
+		}
+		if err := each(off, b); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // beginRepair reserves the id of a local pack that is not Sound. Until the repair ends, Drop returns ErrUnknown for it.
