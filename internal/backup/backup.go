@@ -137,8 +137,11 @@ func (r *round) run() error {
 	}
 	for _, name := range r.Unread {
 		if err == nil {
-			err = r.aside(name)
+			err = r.aside(name, "its beginning is damaged")
 		}
+	}
+	if err == nil && r.Final {
+		err = r.unknownPacks()
 	}
 	for _, p := range local {
 		if err == nil {

@@ -125,10 +125,10 @@ func orAll(damage []read.Damage, name string, size int64) []read.Damage {
 	return damage
 }
 
-// aside copies a hot file of which the store knows nothing. It lies beside the store in the copy, where whoever reads it alone finds its records.
-func (r *round) aside(name string) error {
+// aside copies a hot file or a pack that the store does not know. In the copy it is next to the store's directories.
+func (r *round) aside(name, why string) error {
 	copied := "unread-" + path.Base(name)
-	return r.whole(name, copied, "its beginning is damaged: it is copied as "+copied+", and read with `aof cat --file`")
+	return r.whole(name, copied, why+": it is copied as "+copied+", and read with `aof cat --file`")
 }
 
 // whole copies a file as it is, if it exists. A problem is reported as damage of the whole file.

@@ -100,3 +100,13 @@ func (r *round) bring(w io.Writer, p pack, key string) ([]read.Damage, error) {
 	}
 	return r.damageOf(p, key)
 }
+
+// unknownPacks copies the packs that the catalog lacks. If decisions are lost, they may be the only copy of records.
+func (r *round) unknownPacks() error {
+	for _, id := range r.Locator.Warm.Left() {
+		if err := r.aside(warm.Name(id), "damage may hide that the store needs this pack"); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -3,10 +3,13 @@ package damage_test
 import (
 	"bytes"
 	"context"
+	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/aoftest"
 	"github.com/aof2/aof/test/kit"
 )
 
@@ -46,6 +49,29 @@ func TestABackupReportsADamagedFooter(t *testing.T) {
 		to.ExpectDamage()
 		if rep, err := s.Backup(kit.Ctx, to.Path(), o); rep == nil || len(rep.Damage) != 1 {
 			t.Errorf("%+v, %v", rep, err)
+		}
+	})
+}
+
+func TestABackupHasThePacksThatLostSnapshotsKnew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, s, st := kit.Active(t, aoftest.Small())
+		kit.FillUntil(t, st, func() bool { return s.Stats().Recycled > 5 })
+		pack := s.Packs()[0]
+		kit.Expect(t, "close", s.Close(), nil)
+		d.ExpectDamage()
+		for name := range d.Contents() {
+			if strings.HasPrefix(name, "snapshot/0") {
+				d.FlipBit(name, 8*60)
+			}
+		}
+		to, o := kit.BackupInto(t, nil)
+		to.ExpectDamage()
+		if rep, err := d.Inspect(nil).Backup(kit.Ctx, to.Path(), o); rep == nil || len(rep.Damage) == 0 {
+			t.Errorf("no damage is reported: %+v, %v", rep, err)
+		}
+		if !bytes.Equal(to.Read("unread-"+filepath.Base(pack.Path)), d.Read(pack.Path)) {
+			t.Error("the copy of the pack differs")
 		}
 	})
 }

@@ -230,6 +230,15 @@ func (t *Tier) remove(ids ...uint64) (failed error) {
 	return failed
 }
 
+// Left returns the ids of the files that belong to no pack, in order.
+func (t *Tier) Left() []uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(t.mu.strays)), maps.Keys(t.mu.dropped))
+	slices.Sort(ids)
+	return ids
+}
+
 // RemoveLeft removes all files that belong to no pack: undecided packs of earlier lives, and files whose removal
 // failed.
 func (t *Tier) RemoveLeft() error {
