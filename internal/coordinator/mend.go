@@ -160,8 +160,8 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 		return nil // it is looked at again behind the merge
 	}
 	defer ct.mends(was)()
-	if ct.mendsAlone(was) {
-		return ct.mover.RemoveIfGivenUp(was)
+	if repaired, err := ct.mendsAlone(was); repaired || err != nil {
+		return err
 	}
 	k := packer{c: ct, file: f, from: ct.source(was)}
 	var last uint64

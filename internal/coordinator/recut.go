@@ -76,20 +76,28 @@ func (ct *cutter) cutFor(a Action) error {
 }
 
 // mendsAlone repairs a damaged pack on the disk from its own bytes, and reports whether that made the pack intact.
-func (ct *cutter) mendsAlone(pack uint64) bool {
+// After an error the pack must stay, because a later repair may still save all its records.
+func (ct *cutter) mendsAlone(pack uint64) (bool, error) {
 	var p catalog.PackState
 	var f catalog.PackFile
 	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) { p, _ = cat.Pack(pack); f, _ = cat.PackFile(pack) })
 	k := packer{c: ct}
 	known := packs.Known{ID: pack, Size: p.Size, Raw: f.Raw, Checksum: p.Checksum}
-	if p.Evicted || ct.cfg.Warm.Sound(pack) || ct.cfg.Warm.RepairAlone(known, p.Hash, k.pass) != nil {
-		return false // the pack is then made again from its readable records, which reports the same error
+	if p.Evicted || ct.cfg.Warm.Sound(pack) {
+		return false, nil
+	}
+	if repaired, err := ct.cfg.Warm.RepairAlone(known, p.Hash, k.pass); !repaired {
+		if f := ct.cfg.Journal.Hot(p.File); err != nil && f != nil {
+			ct.lookedAt(f, false) // or Looks stays true for as long as the disk fails
+		}
+		ct.mendLater(p.File, pack, err)
+		return false, err
 	}
 	ct.forgetRefill(pack)
 	ct.mover.IsBack(pack)
 	detail := fmt.Sprintf("pack %d was damaged, and was repaired without a loss", pack)
 	ct.event(Event{Action: Action{Kind: Cut, File: p.File, Pack: pack}, Detail: detail})
-	return true
+	return true, ct.mover.RemoveIfGivenUp(pack)
 }
 
 // forgetRefill lets a pack be made again should it be damaged once more.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"iter"
 	"slices"
+	"sort"
 
 	"github.com/aof2/aof/internal/segment"
 )
@@ -179,15 +180,42 @@ func (r *runReader) fetch(b []byte, off int64) error {
 		return err
 	}
 	for piece := range slices.Chunk(b, badStep) {
-		if n, err := file.ReadAt(piece, off); err != nil {
-			if !isBad(err) && !errors.Is(err, io.EOF) {
-				return err
-			}
-			clear(piece[n:])
+		if err := readAround(file, piece, off); err != nil {
+			return err
 		}
 		off += int64(len(piece))
 	}
 	return nil
+}
+
+// readAround reads b, and sets a stretch of damaged bytes in it to zero. It finds the exact edges of that stretch,
+// because a frame whose header is next to it would be lost as a whole.
+func readAround(file io.ReaderAt, b []byte, off int64) (err error) {
+	reads := func(from, to int) bool {
+		if from == to || err != nil {
+			return true
+		}
+		n, failed := file.ReadAt(b[from:to], off+int64(from))
+		clear(b[from+n : to])
+		if !isBad(failed) && !errors.Is(failed, io.EOF) {
+			err = failed
+		}
+		return !isBad(failed)
+	}
+	if reads(0, len(b)) {
+		return err
+	}
+	begin, end := 0, len(b) // of the damage
+	if reads(0, 1) {
+		begin = sort.Search(len(b), func(i int) bool { return !reads(0, i+1) })
+	}
+	if reads(len(b)-1, len(b)) {
+		end = sort.Search(len(b), func(i int) bool { return reads(i, len(b)) })
+	}
+	clear(b)
+	reads(0, begin)
+	reads(end, len(b))
+	return err
 }
 
 // walk goes over the frames in a window, from offset r.from on.

@@ -1,6 +1,8 @@
 package warm
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -50,30 +52,49 @@ func (t *Tier) repair(k packs.Known, sum [32]byte, pass Pass, fetch func(put fun
 }
 
 // RepairAlone is Repair without another copy. It undoes the change of a single byte, which the pack's checksum locates,
-// or else rebuilds the seek table from the frames. If more is damaged, the error is packs.ErrDamaged or
-// seekable.ErrDamaged.
-func (t *Tier) RepairAlone(k packs.Known, sum [32]byte, pass Pass) error {
-	return t.Repair(k, sum, pass, func(put func(b []byte) error) error {
+// or else rebuilds the seek table from the frames. If more is damaged, or the file is gone or busy, it
+// returns false. After an error, another attempt may succeed.
+func (t *Tier) RepairAlone(k packs.Known, sum [32]byte, pass Pass) (repaired bool, err error) {
+	err = t.Repair(k, sum, pass, func(put func(b []byte) error) error {
 		p, err := t.Pack(k.ID) // the pack stays, because its id is busy
 		if err != nil {
 			return err
 		}
 		var got uint64
-		err = eachBlock(p.Stored(), k.Size, func(_ int64, b []byte) error {
+		err = eachBlock(salvaged{p}, k.Size, func(_ int64, b []byte) error {
 			got = segment.Checksum(got, b)
 			return pass.next(len(b))
 		})
-		changed, flipped := segment.ChangedByte(k.Size, got, k.Checksum)
-		if err != nil || flipped == 0 { // the bytes that cannot be read may all belong to the table
-			return seekable.WithNewTable(p.Stored(), k.Size, put)
+		if err != nil {
+			return err
 		}
-		return eachBlock(p.Stored(), k.Size, func(off int64, b []byte) error {
+		changed, flipped := segment.ChangedByte(k.Size, got, k.Checksum)
+		if flipped == 0 {
+			return seekable.WithNewTable(salvaged{p}, k.Size, put)
+		}
+		return eachBlock(salvaged{p}, k.Size, func(off int64, b []byte) error {
 			if i := changed - off; i >= 0 && i < int64(len(b)) {
 				b[i] ^= flipped
 			}
 			return put(b)
 		})
 	})
+	for _, refusal := range []error{packs.ErrDamaged, seekable.ErrDamaged, fs.ErrNotExist, errWhole, ErrUnknown} {
+		if errors.Is(err, refusal) {
+			return false, nil
+		}
+	}
+	return err == nil, err
+}
+
+// salvaged reads the file of a pack, with zeros in place of bad sectors.
+type salvaged struct{ *Pack }
+
+func (s salvaged) ReadAt(b []byte, off int64) (int, error) {
+	if err := stored(s).ReadStored(context.Background(), b, off); err != nil {
+		return 0, err
+	}
+	return len(b), nil
 }
 
 // eachBlock reads size bytes in order, and calls each with every block and its offset.
@@ -91,6 +112,8 @@ func eachBlock(r io.ReaderAt, size int64, each func(off int64, b []byte) error) 
 	return nil
 }
 
+var errWhole = fmt.Errorf("it is whole: %w", fs.ErrExist)
+
 // beginRepair reserves the id of a local pack that is not Sound. Until the repair ends, Drop returns ErrUnknown for it.
 func (t *Tier) beginRepair(id uint64, pass Pass) (*writer, error) {
 	t.mu.Lock()
@@ -103,7 +126,7 @@ func (t *Tier) beginRepair(id uint64, pass Pass) (*writer, error) {
 	case t.mu.packs[id] == nil || t.mu.busy[id]:
 		return nil, ErrUnknown
 	case t.mu.packs[id].problem == nil && !t.doubts.Has(id):
-		return nil, fmt.Errorf("it is whole: %w", fs.ErrExist)
+		return nil, errWhole
 	}
 	return t.writerLocked(id, pass)
 }
