@@ -30,11 +30,11 @@ type Cursor struct {
 	Epoch  uint64 // identifies the life of the store that accepted the record; 0 if no record was seen
 	Seq    Seq
 	// Digest is a hash of the record's time and contents. It is 0 if no record was seen, and in cursors of the first
-	// released version. It is 1 if the record was passed unread, and Epoch is that of the last record seen: see Past.
+	// released version. It is 1 if the record was passed unread, and Epoch is that of another record: see Past.
 	Digest uint64
 }
 
-// passedDigest is the Digest of a cursor that Past has made. A record with this hash is compared by its life alone.
+// passedDigest is the Digest of a cursor after an unread record. A record with this hash is compared by its life alone.
 const passedDigest = 1
 
 // Past returns the cursor that continues after record last, without having read the records between c and there. The
@@ -142,25 +142,6 @@ func (st *Stream) CursorAfter(ctx context.Context, seq Seq) (Cursor, error) {
 //
 // Deprecated: use CursorAfter.
 func (st *Stream) Cursor(seq Seq) (Cursor, error) { return st.CursorAfter(context.Background(), seq) }
-
-// anchor is for a reader that was placed after the newest record. Its cursor may be saved before it reads any record,
-// and still has to notice a store that went back. So anchor reads the newest record, unless that needs a request.
-func (r *Reader) anchor() {
-	seq := uint64(r.at.Seq)
-	if r.at.Epoch != 0 || seq != r.lane.Durable() || seq < r.lane.First() {
-		return
-	}
-	c := r.j.Records.Cursor(&r.lane.Stream, seq)
-	defer c.Release()
-	c.CountIn(r.account)
-	c.Want(read.Wanted{End: seq})
-	if c.FillLocal() != nil {
-		return // the caller has not asked for this record
-	}
-	if rec, err := c.Next(); err == nil {
-		r.at.Epoch, r.at.Digest = r.epochs.of(rec.Place, c.Epoch()), rec.Fingerprint()
-	}
-}
 
 // resume positions the reader so that it continues after c.
 func (r *Reader) resume(c Cursor, b Bounds) error {

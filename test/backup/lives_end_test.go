@@ -44,3 +44,30 @@ func TestACursorFromNowOnNoticesAnotherHistory(t *testing.T) {
 		})
 	}
 }
+
+func TestACursorAtTheEndOfTheBucketNoticesAnotherHistory(t *testing.T) {
+	for name, evicted := range map[string]bool{"the record is only there": true, "the disk has more": false} {
+		kit.Run(t, name, func(t *testing.T) {
+			bucket, o := kit.WithBucket()
+			d, s, st := kit.Active(t, o)
+			kit.Fill(t, st, 1, 0)
+			older := waysBack["backup"](t, d, s, bucket)
+			kit.Fill(t, st, 2, 0)
+			kit.Expect(t, "upload", s.Upload(kit.Ctx), nil)
+			if evicted {
+				kit.Evict(t, s)
+			} else {
+				kit.Fill(t, st, 1, 0)
+			}
+			at := kit.Reader(t, st, aof.ReaderOptions{From: 4, InBucket: !evicted}).Cursor()
+			kit.Expect(t, "close", s.Close(), nil)
+
+			restored, _ := kit.Restored(t, bucket)
+			kit.Reader(t, kit.Stream(t, restored.Open(o), "s"), aof.ReaderOptions{FromCursor: at})
+			st = kit.Stream(t, older().Open(kit.HotOnly()), "s")
+			kit.Fill(t, st, 5, 0)
+			_, err := kit.Resumed(t, st, at.String(), kit.TryNext)
+			kit.Expect(t, "in another history", err, aof.ErrDiverged)
+		})
+	}
+}
