@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -33,8 +34,12 @@ Reading these records is an error, unless a backup mends them after all. On a te
 lists them and asks first; --yes is the answer for those who know. It waits until the bucket
 knows what was given up.
 
-The exit code is 1 as long as records are missing that were not given up, or something stays
-damaged.
+Both first repair a pack on the disk in which only one byte or the seek table is damaged. Its
+records are listed as missing until then. A pack with more damage is replaced by one that has
+its readable records.
+
+The exit code is 1 as long as records are missing that were not given up. With BACKUP or
+--give-up, it is also 1 if something stays damaged.
 
 With --json, mended are the files that were replaced, damaged those of which the backup has no
 intact copy, and found is how many missing records are back. uploaded are damaged objects whose
@@ -102,7 +107,8 @@ func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most nu
 		if err != nil {
 			return err
 		}
-		if _, err := s.Mend(ctx, nil, o); err != nil { // or damage in the open file would be found later
+		found, err := s.Mend(ctx, nil, o) // or damage in the open file would be found later
+		if err != nil {
 			return ifIncomplete(err)
 		}
 		missing = s.Missing()
@@ -117,14 +123,25 @@ func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most nu
 				return err
 			}
 		}
-		rep := &aof.MendReport{}
-		if len(missing) > 0 { // until the bucket knows, a restore ends with 1
-			if err := s.Upload(ctx); !errors.Is(err, aof.ErrInvalid) { // which says that the store has no bucket
-				rep.UploadErr = err
-			}
-		}
-		return a.mended(rep, s.Missing())
+		return a.mended(afterGivingUp(ctx, s, found.Damaged), s.Missing())
 	})
+}
+
+// afterGivingUp updates the bucket, and reports which of the damaged files and objects are left.
+func afterGivingUp(ctx context.Context, s *aof.Store, damaged []string) *aof.MendReport {
+	rep := &aof.MendReport{}
+	if len(s.Missing())+len(damaged) > 0 { // until the bucket knows, a restore ends with 1
+		uploaded := slices.ContainsFunc(s.Packs(), func(p aof.PackInfo) bool { return p.Key != "" })
+		if err := s.Upload(ctx); uploaded || !errors.Is(err, aof.ErrInvalid) { // ErrInvalid: no bucket is set
+			rep.UploadErr = err
+		}
+	}
+	known := s.Damaged()
+	rep.Damaged = slices.DeleteFunc(damaged, func(file string) bool {
+		return strings.HasPrefix(file, "journal/") || // the store removes these by itself
+			!slices.ContainsFunc(known, func(k aof.KnownDamage) bool { return k.File == file })
+	})
+	return rep
 }
 
 // atMost fails if more records are looked for than may be given up.
@@ -166,6 +183,9 @@ func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []st
 			missing = append(missing, beyond(lost, missing)...)
 		}
 		open, err = a.reportMended(&aof.MendReport{}, missing)
+		if open == 0 && len(found.Damage) > 0 {
+			a.note("%s all the same: `aof verify --tier all` says what to do", isDamaged(len(found.Damage)))
+		}
 		return err
 	})
 	return open, err
@@ -331,7 +351,7 @@ func (a *app) mended(rep *aof.MendReport, missing []aof.MissingRecords) error {
 	case open == 0 && len(rep.Damaged) > 0:
 		return &failure{
 			code: exitDamage, what: plural(len(rep.Damaged), "file or object is still damaged", "files or objects are still damaged"),
-			do: "`aof verify --tier all` names the records. If the bucket was not reached, run the same command again when it is",
+			do: "`aof verify --tier all` says what to do. If the disk or the bucket failed, run the same command again",
 		}
 	}
 	return stillMissing(open)
@@ -358,7 +378,7 @@ func (r mendReport) text(w io.Writer) {
 		fmt.Fprintf(w, "%s: was damaged, and is replaced in the bucket\n", key)
 	}
 	for _, f := range r.Damaged {
-		fmt.Fprintf(w, "%s: damaged, and the backup has no intact copy\n", f)
+		fmt.Fprintf(w, "%s: still damaged\n", f)
 	}
 	lackedText(w, r.Lacks)
 	if len(r.Lacks)+len(r.Damaged) == 0 {
@@ -376,6 +396,8 @@ func stillMissing(open uint64) error {
 	}
 	return &failure{
 		code: exitDamage, what: plural(open, "record is missing, which no copy has", "records are missing, which no copy has"),
-		do: "`aof mend BACKUP` takes damaged files from a backup. If none has them, `aof mend --give-up` ends the warnings",
+		do: "`aof mend BACKUP` takes damaged files from a backup. " +
+			"If none has them, `aof mend --give-up` ends the warnings. " +
+			"Both first repair a pack on the disk in which only one byte or the seek table is damaged",
 	}
 }

@@ -321,3 +321,23 @@ func TestAStoreKnowsWhatAnIncompleteRestoreLacked(t *testing.T) {
 		})
 	}
 }
+
+func TestGivingUpLeavesNoDamagedObjectUnmentioned(t *testing.T) {
+	c, bucket, _ := annAndBob(t)
+	c.ok("upload")
+	c.harmPack(filepath.Join(bucket, "packs"))
+	c.wantText(c.run("mend", "--tier", "all").stderr, "damaged all the same")
+	c.ok2("mend", "--give-up", "--tier", "all")
+	c.ok("verify", "--tier", "all")
+}
+
+func TestGivingUpFailsIfAPackCannotBeRepaired(t *testing.T) {
+	c, _, _ := annAndBob(t)
+	c.must(os.Remove(filepath.Join(c.dir, settings.FileName))) // the store gets no bucket
+	c.ok("forget", "ann")                                      // the journal files go
+	pack := c.harmPack(filepath.Join(c.dir, "warm"))
+	c.must(os.MkdirAll(filepath.Join(pack+".tmp", "in the way"), 0o700))
+	r := c.run("mend", "--give-up")
+	c.wantFailure(r, exitDamage, "still damaged")
+	c.wantText(r.stdout, filepath.Base(pack))
+}

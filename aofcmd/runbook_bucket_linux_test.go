@@ -100,6 +100,7 @@ func aLostDisk(o *onCall) {
 	}
 	o.types("aof restore --from $AOF_COLD --dir")
 	o.dir = o.at("new/directory")
+	o.types("aof verify --tier all")
 	o.begin()
 	o.sends(secret, 201)
 	o.wantText(o.ok2("retention", "show"), "30d")

@@ -180,7 +180,7 @@ func (r *verifyReport) wayFor(d wire.Damage, packs []aof.PackInfo) string {
 	if stream == "" {
 		return ""
 	}
-	return "the bucket has damaged packs too: `aof hydrate " + quoteName(stream) + "` fetches them again"
+	return "the bucket has copies of damaged packs: `aof hydrate " + quoteName(stream) + "` fetches them again"
 }
 
 // mostWays is how many ways to mend damage are named at a time.
