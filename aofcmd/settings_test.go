@@ -115,13 +115,18 @@ func TestSettingsTakeEffect(t *testing.T) {
 	c.wantFailure(r, exitUsage, "line 2 is over the limit of 10 B", "1 record is durable", "--max-record")
 	c = newCLI(t)
 	text := lines(3000)
-	c.okPipe(text, "append", "small", "--hot-file-size", "16KiB", "--max-batch", "2KiB")
+	c.okPipe(text, "append", "small", "--hot-file-size", "16KiB", "--max-batch", "2KiB", "--hot-only")
 	if got := c.ok("cat", "small"); got != text {
 		t.Errorf("%d bytes came back, not the %d that were appended", len(got), len(text))
 	}
-	files := decode[segmentsReport](t, c.ok("segments", "small", "--json")).Files
-	if n := len(files); n < 10 || files[n-1].Bytes != 16<<10 {
-		t.Errorf("%d files, the last of %d bytes", n, files[n-1].Bytes)
+	// Sealing shortens a file, and a decision can roll the stream's last one. So all files of the store count.
+	files := decode[segmentsReport](t, c.ok("segments", "--json")).Files
+	var largest int64
+	for _, f := range files {
+		largest = max(largest, f.Bytes)
+	}
+	if len(files) < 10 || largest != 16<<10 {
+		t.Errorf("%d files, the largest of %d bytes: want at least 10, and 16 KiB", len(files), largest)
 	}
 }
 
