@@ -48,8 +48,8 @@ type HydrateOptions struct {
 // ErrFull: no pack may be removed to make room; use a smaller range, raise WarmBudget, or make sure
 // that packs are uploaded. In a store with many packs, merged ones can be larger than a small
 // WarmBudget; these can only be read from the bucket. ErrUnavailable: the bucket does not answer;
-// packs that have arrived stay. ErrCorrupt: the object is not what was uploaded. ErrInvalid: the
-// store has no bucket, HotOnly is set, or the range ends before it begins. ErrNotFound,
+// packs that have arrived stay. ErrCorrupt: the object differs from what was uploaded in more than one byte.
+// ErrInvalid: the store has no bucket, HotOnly is set, or the range ends before it begins. ErrNotFound,
 // ErrReadOnly, ErrClosed.
 func (st *Stream) TryHydrate(o HydrateOptions) error {
 	st, err := st.leading()
@@ -78,28 +78,33 @@ func (st *Stream) Hydrate(ctx context.Context, o HydrateOptions) error {
 		}
 	}
 	w, err := st.wish(o, true)
-	if w == nil {
-		return cmp.Or(err, harmed)
+	if w != nil {
+		err = awaitWish(ctx, st.store, w, o.Progress)
 	}
+	return cmp.Or(err, harmed)
+}
+
+// awaitWish waits until the packs of a held wish have arrived, and withdraws the wish. progress may be nil.
+func awaitWish(ctx context.Context, s *Store, w *mover.Wish, progress func(done, total int64)) error {
 	defer w.Withdraw()
-	came := st.store.coordinator.Mover().Came()
+	came := s.coordinator.Mover().Came()
 	for {
 		at := came.At()
-		if o.Progress != nil {
-			o.Progress(w.Progress())
+		if progress != nil {
+			progress(w.Progress())
 		}
 		select {
 		case <-w.Done().Reached(1):
-			if st.store.use(context.Background()) != nil && w.Done().At() == 0 {
+			if s.use(context.Background()) != nil && w.Done().At() == 0 {
 				return ErrClosed
 			}
 			if err := w.Err(); err != nil {
-				return st.store.notHydrated(err)
+				return s.notHydrated(err)
 			}
-			if o.Progress != nil {
-				o.Progress(w.Progress())
+			if progress != nil {
+				progress(w.Progress())
 			}
-			return harmed
+			return nil
 		case <-came.Reached(at + 1):
 		case <-ctx.Done():
 			return ctxerr.Error(ctx)

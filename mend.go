@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 
@@ -16,9 +16,11 @@ import (
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/locator"
+	"github.com/aof2/aof/internal/mover"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
+	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
@@ -42,9 +44,9 @@ type MendReport struct {
 // The options are those of the verification: with Cold, it finds damaged objects too. The error is ErrInvalid if the
 // backup is of another store.
 //
-// A pack or an object that is gone or damaged counts as lost if it has no other copy. If it was moved, or the bucket
-// keeps versions, put it back first. An object that an incomplete restore did not find is an exception. It can be put
-// back until its records are given up, or a backup has supplied some of them.
+// A single changed byte in a pack or its object is undone. One that is gone or has more damage counts as lost if it has
+// no other copy. If it was moved, or the bucket keeps versions, put it back first. An object that an incomplete restore
+// did not find is an exception. It can be put back until its records are given up, or a backup has supplied some.
 //
 // No object counts as lost in a bucket that the store refuses. Mend then ends with the error of Upload: ErrFenced, or
 // a *MissingError for an incomplete copy of the bucket. The files on the disk have been replaced by then.
@@ -173,14 +175,17 @@ func (s *Store) uploadMended(ctx context.Context, there bool) error {
 	return errors.Join(append(passed, err)...)
 }
 
-// lookIntoBucket finds objects that are gone, and reports whether the bucket is there.
+// lookIntoBucket finds objects that are gone, repairs damaged ones if it can, and reports whether the bucket is there.
 func (s *Store) lookIntoBucket(ctx context.Context) (there bool, err error) {
 	m := s.coordinator.Mover()
 	if m == nil {
 		return false, nil
 	}
 	missing, err := locator.Absent(ctx, s.ledger, m.Bucket.Packs)
-	if err = translate(err); errors.Is(err, ErrUnavailable) {
+	if err = translate(err); err == nil {
+		err = fetchDamaged(ctx, s, missing)
+	}
+	if errors.Is(err, ErrUnavailable) {
 		return false, nil
 	}
 	nowhere := m.Restock(missing)
@@ -193,6 +198,28 @@ func (s *Store) lookIntoBucket(ctx context.Context) (there bool, err error) {
 		m.Bucket.Packs.Judge(o.ID, false)
 	}
 	return err == nil, err
+}
+
+// fetchDamaged tries to hydrate each pack whose only copy is a damaged object, except the missing objects. Hydrating
+// undoes the change of a single byte. After an error no object may count as lost, because all its records may be saved.
+func fetchDamaged(ctx context.Context, s *Store, missing []cold.Missing) error {
+	sizes := map[uint64]int64{}
+	s.ledger.Read(func(c *catalog.Catalog) {
+		for _, pack := range s.coordinator.OnlyDamaged(c) {
+			f, _ := c.PackFile(pack)
+			sizes[pack] = f.Size
+		}
+	})
+	for _, o := range missing {
+		delete(sizes, o.ID)
+	}
+	for _, pack := range slices.Sorted(maps.Keys(sizes)) {
+		w := s.coordinator.Mover().Wish(mover.WishKey{Pack: pack}, sizes, []uint64{pack}, true)
+		if err := awaitWish(ctx, s, w, nil); err != nil && !errors.Is(err, ErrCorrupt) {
+			return err
+		}
+	}
+	return nil
 }
 
 // lacks counts the records that are missing. With objects it adds those of packs of which each copy is damaged.
@@ -320,23 +347,7 @@ func (s *Store) mend(ctx context.Context, name string, backup *View) error {
 		return s.journal.Sealer.Replace(ctx, f, from, journal.Seal{DataEnd: file.DataEnd, Size: file.Size, Checksum: file.Checksum, IndexHash: file.IndexHash})
 	}
 	known := packs.Known{ID: id, Size: pack.Size, Raw: pack.Raw, Checksum: pack.Checksum}
-	return s.tier.Repair(known, pack.Hash, func(int) error { return nil }, func(put func([]byte) error) error {
-		b := make([]byte, 256<<10)
-		for off := int64(0); ; {
-			n, err := from.ReadAt(b, off)
-			if n > 0 {
-				off += int64(n)
-				if err := put(b[:n]); err != nil {
-					return err
-				}
-			}
-			if errors.Is(err, io.EOF) {
-				return nil
-			} else if err != nil {
-				return err
-			}
-		}
-	})
+	return s.tier.Repair(known, pack.Hash, func(int) error { return nil }, warm.FromFile(from, pack.Size))
 }
 
 // cutMended returns when packs have what was mended in hot files, and damaged files have gone that nobody needs.

@@ -145,7 +145,7 @@ type Options struct {
 	// half of WarmBudget, and none comes back before the first append of a life.
 	//
 	// With HydrateAskedOnly, a pack that turns out to be damaged or missing on the disk is not
-	// fetched again automatically either; use Hydrate.
+	// fetched again automatically either, nor is a damaged object repaired; use Hydrate.
 	HydrateAskedOnly bool
 	// Retention applies to streams without limits of their own; the zero value keeps everything. It
 	// is not stored: a life opened without it trims nothing because of it.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -40,7 +41,8 @@ func (a *app) hydrateCommand() *cobra.Command {
 		Long: `Bring packs that hold records of STREAM and are only in the bucket back to the disk, and
 wait until they are there. From then on these records are read without the bucket. Each
 pack is compared with what was uploaded before it is used. Packs that are already on the
-disk are checked too: a damaged one is fetched again and replaced.
+disk are checked too: a damaged one is fetched again and replaced. A single changed byte
+in an object is undone on its way to the disk. Then hydrate uploads, which replaces the object.
 
 Packs stay within warm_budget. To make room, other packs that the bucket has are removed
 from the disk: first those brought back earlier, then the oldest. A range that does not
@@ -116,6 +118,7 @@ func (a *app) hydrate(ctx context.Context, name string, r *span) error {
 			p.show("hydrate %s: %s of %s", quoteName(name), sizeText(done), sizeText(total))
 		}})
 		report.Packs = int(s.Stats().Hydrated - before)
+		a.replaceObjects(ctx, s)
 		return err
 	})
 	p.done()
@@ -133,6 +136,18 @@ func (a *app) hydrate(ctx context.Context, name string, r *span) error {
 	}
 	report.Seconds = time.Since(start).Seconds()
 	return a.report(report, func(w io.Writer) { hydratedText(report, w) })
+}
+
+// replaceObjects waits until damaged objects are put again whose packs are on the disk. The next life would not know
+// of their damage.
+func (a *app) replaceObjects(ctx context.Context, s *aof.Store) {
+	replaceable := func(d aof.KnownDamage) bool { return d.Spared && strings.HasPrefix(d.File, "packs/") }
+	if !slices.ContainsFunc(s.Damaged(), replaceable) {
+		return
+	}
+	if err := s.Upload(ctx); err != nil && slices.ContainsFunc(s.Damaged(), replaceable) {
+		a.note("a damaged object was not put again: %s. `aof verify --tier all` names it", plain(err))
+	}
 }
 
 func hydratedText(r wire.Hydrated, w io.Writer) {

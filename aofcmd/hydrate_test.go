@@ -103,3 +103,19 @@ func TestWhatKeepsFromHydratingIsNamed(t *testing.T) {
 	hydrate := append([]string{"hydrate", "orders", "--to", "1"}, roomyFlags...)
 	c.wantText(c.ok2(hydrate...), "orders: hydrated 1 pack, ") // that can be read all the same
 }
+
+func TestHydrateUndoesAChangedByteAsVerifyAdvises(t *testing.T) {
+	c, bucket := frozen(t)
+	path := filepath.Join(bucket, decode[segmentsReport](t, c.ok("segments", "--json")).Packs[0].Key)
+	b, err := os.ReadFile(path)
+	if err == nil {
+		b[len(b)/2] ^= 1
+		err = os.WriteFile(path, b, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.fails(exitDamage, []string{"`aof hydrate STREAM` brings all its records back"}, "verify", "--tier", "all")
+	c.ok2(append([]string{"hydrate", "orders"}, roomyFlags...)...)
+	c.ok("verify", "--tier", "all")
+}

@@ -68,6 +68,7 @@ func (cs *Copies) hasLocked(pack uint64) {
 	maps.DeleteFunc(v.seen, func(_ uint64, at moment) bool { return !cs.within(at, confirmHolds) })
 	maps.DeleteFunc(v.skipUntil, func(_ uint64, until time.Time) bool { return !time.Now().Before(until) })
 	delete(v.bound, pack)
+	delete(cs.mu.hydrate.beyond, pack)
 	v.seen[pack] = cs.now()
 }
 
@@ -109,6 +110,13 @@ func (cs *Copies) doubtedLocked(c *catalog.Catalog) uint64 {
 		}
 	}
 	return 0
+}
+
+// restocks reports whether the object of a local pack is being checked or uploaded again, and nothing hinders that.
+func (cs *Copies) restocks(c *catalog.Catalog) bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return cs.mu.fenced == nil && cs.failureLocked() == nil && (cs.doubtedLocked(c) != 0 || cs.toUploadAgainLocked(c) != 0)
 }
 
 // asksAgainAt is the first time after since at which a skipped pack whose object is in doubt may be confirmed, zero for

@@ -13,6 +13,7 @@ import (
 	"github.com/aof2/aof/internal/pace"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/tier/cold"
+	"github.com/aof2/aof/internal/tier/warm"
 )
 
 // leastResidency is how long a hydrated pack is the last to be evicted instead of the first.
@@ -28,6 +29,7 @@ var ErrNoRoom = errors.New("no room to hydrate")
 type WishKey struct {
 	Ordinal  uint32
 	From, To uint64
+	Pack     uint64 // instead of the other fields: all records of this pack
 }
 
 // Wish is a request to have packs on the local disk.
@@ -56,6 +58,7 @@ type hydrations struct {
 	wants  want                 // the pack that cannot be hydrated before another is evicted
 	goes   uint64               // the pack to evict for it, as of the last nudge to the keeper
 	vain   map[uint64]time.Time // until when packs that could not be fetched are not repaired
+	beyond map[uint64]bool      // packs whose objects are missing or beyond repair: only a wish fetches them
 }
 
 // Hydrator brings packs to the disk that are only in the bucket, or whose local file is damaged or missing.
@@ -74,7 +77,7 @@ type Hydrator struct {
 type want struct {
 	pack  uint64
 	size  int64
-	asked bool // requested by a caller, and not just read often
+	asked bool // for a caller or for the repair of an object, and not just read often
 }
 
 // Done is the mark that reaches 1 when the wish has ended.
@@ -243,8 +246,8 @@ func (hy *Hydrator) planHydrate() uint64 {
 		return w.pack
 	}
 	first := note(&hy.mu, &hy.mu.hydrate.wants, w)
-	goes := uint64(0)
-	hy.Ledger.Read(func(c *catalog.Catalog) { goes = hy.Evictor.makesWay(c, w) })
+	goes, restocks := uint64(0), false
+	hy.Ledger.Read(func(c *catalog.Catalog) { restocks, goes = hy.Copies.restocks(c), hy.Evictor.makesWay(c, w) })
 	err, unanswered := hy.Stuck(), cmp.Or(hy.LastError(Look), hy.LastError(Confirm))
 	switch {
 	case goes != 0 && (first || err == nil):
@@ -256,6 +259,8 @@ func (hy *Hydrator) planHydrate() uint64 {
 		return 0
 	case goes != 0:
 		full = fmt.Errorf("%w: %w", ErrNoRoom, err)
+	case restocks: // that pack may be evicted afterwards, and each move wakes the hydrator
+		return 0
 	case unanswered != nil: // a pack might be evictable if the bucket answered
 		full = unanswered
 	default:
@@ -305,19 +310,14 @@ func (hy *Hydrator) hydrate(pack uint64) (string, error) {
 		bring, settle, there = hy.Warm.Repair, hy.repaired, "whole "
 	}
 	k := packs.Known{ID: pack, Size: state.Size, Raw: state.Raw, Checksum: state.Checksum}
-	hy.begins(pack)
 	defer hy.begins(0)
-	err := hy.receive(bring, k, state.Hash)
-	if errors.Is(err, packs.ErrDamaged) {
-		hy.begins(pack)
-		err = hy.receive(bring, k, state.Hash) // the bytes may have been damaged in transit
-	}
+	corrected, err := hy.receive(bring, k, state.Hash)
 	if errors.Is(err, cold.ErrMissing) {
 		err = fmt.Errorf("%w: %w", packs.ErrDamaged, err)
 	}
 	// a damaged object must not become the last copy, whatever the bucket says of it
 	if err == nil || errors.Is(err, packs.ErrDamaged) {
-		hy.Bucket.Packs.Judge(pack, err == nil)
+		hy.Bucket.Packs.Judge(pack, err == nil && !corrected)
 	}
 	if err == nil {
 		err = settle(k)
@@ -327,6 +327,9 @@ func (hy *Hydrator) hydrate(pack uint64) (string, error) {
 	}
 	if err != nil {
 		return "", err
+	}
+	if corrected {
+		return fmt.Sprintf("pack %d is on the disk again: one changed byte of its object was undone", pack), nil
 	}
 	return fmt.Sprintf("pack %d is %son the disk again, %d bytes", pack, there, state.Size), nil
 }
@@ -342,10 +345,27 @@ func (hy *Hydrator) begins(pack uint64) {
 	}
 }
 
-// receive fetches the object of a pack, and has bring make the pack's file from it.
-func (hy *Hydrator) receive(bring bringer, k packs.Known, sum [32]byte) error {
-	return bring(k, sum, hy.pass, func(put func(b []byte) error) error {
-		return hy.Bucket.Packs.Fetch(hy.ctx, k.ID, func(b []byte) error {
+// receive fetches the object of a pack, and has bring make the pack's file from it. corrected reports that the object
+// has one changed byte, which the file has not.
+func (hy *Hydrator) receive(bring bringer, k packs.Known, sum [32]byte) (corrected bool, err error) {
+	fetch := hy.fetch(k.ID)
+	attempt := func() error {
+		hy.begins(k.ID)
+		return bring(k, sum, hy.pass, fetch)
+	}
+	if err = attempt(); errors.Is(err, packs.ErrDamaged) {
+		err = attempt() // the bytes may have been damaged in transit
+	}
+	if fetch = fetch.Corrected(err); fetch == nil {
+		return false, err
+	}
+	return true, attempt()
+}
+
+// fetch gets the object of a pack, and counts the bytes that came.
+func (hy *Hydrator) fetch(pack uint64) warm.Fetch {
+	return func(put func(b []byte) error) error {
+		return hy.Bucket.Packs.Fetch(hy.ctx, pack, func(b []byte) error {
 			if err := put(b); err != nil {
 				return err
 			}
@@ -355,7 +375,7 @@ func (hy *Hydrator) receive(bring bringer, k packs.Known, sum [32]byte) error {
 			hy.came.Advance(hy.came.At() + uint64(len(b)))
 			return nil
 		})
-	})
+	}
 }
 
 // pass counts received bytes, and gives way to appends after every pace.AtOnce of them.
@@ -400,6 +420,8 @@ func (hy *Hydrator) hasCome(pack uint64) {
 	hy.mu.isWholeLocked(pack)
 	h := &hy.mu.hydrate
 	delete(h.vain, pack)
+	delete(h.beyond, pack)
+	delete(hy.mu.confirm.rechecked, pack) // a damaged object can be uploaded again from this file
 	for _, w := range h.wishes {
 		w.left = slices.DeleteFunc(w.left, func(p uint64) bool { return p == pack })
 	}

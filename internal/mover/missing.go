@@ -38,6 +38,9 @@ func (cs *Copies) Restock(missing []cold.Missing) (nowhere []cold.Missing) {
 	})
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
+	for _, o := range missing {
+		cs.mu.hydrate.beyond[o.ID] = true
+	}
 	for _, pack := range here {
 		cs.mu.confirm.again[pack] = true
 	}

@@ -76,8 +76,9 @@ func (s store) deleteObject(t *testing.T, pack uint64) {
 	}
 }
 
+// damageObject changes two bytes, because hydrating would undo the change of one.
 func (s store) damageObject(_ *testing.T, pack uint64) {
-	s.bucket.Tamper(s.Key(pack), func(b []byte) []byte { b[len(b)/2] ^= 1; return b })
+	s.bucket.Tamper(s.Key(pack), func(b []byte) []byte { b[40] ^= 1; b[41] ^= 1; return b })
 }
 
 // Otherwise a crash could leave an object that the catalog does not know, or a restore could find a gap.

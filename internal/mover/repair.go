@@ -13,6 +13,9 @@ import (
 // If the local file of a pack is damaged or missing, the pack is fetched from the bucket as if it were evicted. The new
 // file replaces the old one once it is whole and durable. The catalog says all the time that the pack is on the disk,
 // so no decision is needed.
+//
+// A damaged object that is the only copy is fetched too, because hydrating undoes the change of a single byte. The
+// object stays in doubt for this life, so the pack is uploaded again before it is evicted.
 
 // repairAgain is how long a pack that could not be fetched is left alone, unless a caller asks for it.
 const repairAgain = time.Hour
@@ -23,10 +26,10 @@ func (hy *Hydrator) Lacks(at catalog.Location, pack uint64) bool {
 }
 
 // bringer makes the file of a pack from the bytes that fetch puts: warm.Tier.Hydrate, or Repair.
-type bringer func(k packs.Known, sum [32]byte, pass warm.Pass, fetch func(put func(b []byte) error) error) error
+type bringer func(k packs.Known, sum [32]byte, pass warm.Pass, fetch warm.Fetch) error
 
-// toRepairLocked is a pack that is not whole on the disk and, as far as is known, is whole in the bucket. If packs are
-// hydrated only on request, there is none.
+// toRepairLocked is a pack that is not whole on the disk, and may become whole from its object. If packs are hydrated
+// only on request, there is none.
 func (hy *Hydrator) toRepairLocked(c *catalog.Catalog) want {
 	if hy.Bucket.Usage == nil {
 		return want{}
@@ -35,6 +38,16 @@ func (hy *Hydrator) toRepairLocked(c *catalog.Catalog) want {
 		f, _ := c.PackFile(pack)
 		if f.Needed && f.Uploaded && !f.Evicted && hy.Bucket.Packs.Sound(pack) && !time.Now().Before(hy.mu.hydrate.vain[pack]) {
 			return want{pack, f.Size, false}
+		}
+	}
+	for _, pack := range hy.Bucket.Packs.Doubted() {
+		if h := &hy.mu.hydrate; h.beyond[pack] || time.Now().Before(h.vain[pack]) {
+			continue
+		}
+		f, _ := c.PackFile(pack)
+		evicting := f.Evicted && !hy.Warm.Away(pack)
+		if f.Needed && hy.Lacks(f.Location, pack) && !evicting && !c.Weight(pack).Hot { // a hot file is cut again
+			return want{pack, f.Size, true}
 		}
 	}
 	return want{}
@@ -46,6 +59,7 @@ func (hy *Hydrator) notComeLocked(pack uint64, err error) {
 	again := time.Now().Add(repairAgain)
 	if errors.Is(err, packs.ErrDamaged) {
 		again = again.AddDate(1, 0, 0)
+		hy.mu.hydrate.beyond[pack] = true
 	}
 	maps.DeleteFunc(hy.mu.hydrate.vain, func(_ uint64, at time.Time) bool { return !time.Now().Before(at) })
 	hy.mu.hydrate.vain[pack] = again

@@ -127,7 +127,7 @@ func newShared(cfg Config) *shared {
 	s := &shared{Config: cfg, head: make(chan struct{}, 1)}
 	s.mu.uploaded, s.mu.lost = map[uint64]uint64{}, map[uint64]error{}
 	s.mu.emptied, s.mu.yields = map[uint64]bool{}, map[uint64]bool{}
-	s.mu.hydrate.vain = map[uint64]time.Time{}
+	s.mu.hydrate.vain, s.mu.hydrate.beyond = map[uint64]time.Time{}, map[uint64]bool{}
 	s.mu.confirm = newConfirmations()
 	if b := cfg.Bucket; b != nil {
 		s.Tail = tail.NewWriter(cfg.Journal, cfg.Ledger, b.Packs, b.Head)

@@ -231,7 +231,7 @@ func TestHydratingWithoutTheBucket(t *testing.T) {
 // An object that is not what was uploaded never comes to the disk.
 func TestOnlyWhatWasUploadedIsHydrated(t *testing.T) {
 	harms := map[string]func(b, other []byte) []byte{
-		"a flipped bit":  func(b, _ []byte) []byte { b[len(b)/2] ^= 1; return b },
+		"two bytes":      func(b, _ []byte) []byte { return kit.Garbled(b) },
 		"cut short":      func(b, _ []byte) []byte { return b[:len(b)/2] },
 		"longer":         func(b, _ []byte) []byte { return append(b, 0) },
 		"another pack's": func(_, other []byte) []byte { return other },

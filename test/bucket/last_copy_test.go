@@ -21,7 +21,7 @@ type harm func(bucket *objecttest.Memory, key string)
 
 func deleted(b *objecttest.Memory, key string)  { b.Tamper(key, kit.Harms["deleted"]) }
 func cutShort(b *objecttest.Memory, key string) { b.Tamper(key, kit.Harms["cut short"]) }
-func flipped(b *objecttest.Memory, key string)  { b.Tamper(key, kit.Flipped) }
+func garbled(b *objecttest.Memory, key string)  { b.Tamper(key, kit.Garbled) }
 func archived(b *objecttest.Memory, key string) { b.Archive(key) }
 
 // An eviction is a way in which packs leave the disk. It goes on until some have, so one pack that stays must keep no
@@ -125,7 +125,7 @@ func TestAHotFileWithTheLastCopyStays(t *testing.T) {
 	}{
 		"deleted":                     {deleted, false},
 		"archived":                    {archived, false},
-		"seen damaged by a hydration": {flipped, true},
+		"seen damaged by a hydration": {garbled, true},
 	} {
 		kit.Run(t, name, func(t *testing.T) {
 			bucket := objecttest.NewMemory()

@@ -63,7 +63,7 @@ func TestVerifyingTheBucket(t *testing.T) {
 			t.Errorf("with it: %+v", rep)
 		}
 		packs := s.Packs()
-		bucket.Tamper(packs[0].Key, kit.Flipped)
+		bucket.Tamper(packs[0].Key, kit.Garbled)
 		deleted(bucket, packs[1].Key)
 		here := packs[len(packs)-1] // lies on the disk too: no record is lost with its object
 		bucket.Tamper(here.Key, func(b []byte) []byte { b[len(b)/3] ^= 1; return b })

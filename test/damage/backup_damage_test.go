@@ -18,7 +18,7 @@ func TestABackupOfADamagedObject(t *testing.T) {
 		d, s, st, _ := kit.Frozen(t, kit.Cold(bucket))
 		d.ExpectDamage()
 		p := s.Packs()[0]
-		if !bucket.Tamper(p.Key, kit.Flipped) {
+		if !bucket.Tamper(p.Key, kit.Garbled) {
 			t.Fatalf("%+v is not in the bucket", p)
 		}
 		want, _ := readBehind(t, st)

@@ -66,7 +66,7 @@ func TestADamagedPackStaysWhereTheBucketHasNoBetter(t *testing.T) {
 		p := s.Packs()[0]
 		d.ExpectDamage()
 		kit.HarmPack(d, p.Path)
-		bucket.Tamper(p.Key, func(b []byte) []byte { b[len(b)/3] ^= 1; return b })
+		bucket.Tamper(p.Key, kit.Garbled)
 		harmed := string(d.Read(p.Path))
 		kit.Expect(t, "hydrate", st.Hydrate(kit.Ctx, aof.HydrateOptions{Verify: true}), aof.ErrCorrupt)
 		if string(d.Read(p.Path)) != harmed {

@@ -18,6 +18,13 @@ func Flipped(b []byte) []byte {
 	return b
 }
 
+// Garbled is the object of a pack with two changed bytes, which a store cannot undo.
+func Garbled(b []byte) []byte {
+	b = Flipped(b)
+	b[len(b)/2+1] ^= 1
+	return b
+}
+
 // Scribble changes a byte of every 300 of a file's data.
 func Scribble(d *aoftest.Disk, f aof.FileInfo) {
 	b := d.Read(f.Path)

@@ -38,14 +38,14 @@ func (t *Tier) BackSince(id uint64) time.Time {
 // file.
 //
 // After an error there is no such file and no .tmp, unless the disk refuses the removal.
-func (t *Tier) Hydrate(k packs.Known, sum [32]byte, pass Pass, fetch func(put func(b []byte) error) error) error {
+func (t *Tier) Hydrate(k packs.Known, sum [32]byte, pass Pass, fetch Fetch) error {
 	if err := t.hydrate(k, sum, pass, fetch); err != nil {
 		return fmt.Errorf("hydrate %s: %w", packName(k.ID), err)
 	}
 	return nil
 }
 
-func (t *Tier) hydrate(k packs.Known, sum [32]byte, pass Pass, fetch func(put func(b []byte) error) error) (err error) {
+func (t *Tier) hydrate(k packs.Known, sum [32]byte, pass Pass, fetch Fetch) (err error) {
 	pw, err := t.begin(k.ID, pass)
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func (t *Tier) hydrate(k packs.Known, sum [32]byte, pass Pass, fetch func(put fu
 
 // bring writes the file of a pack as .tmp, and renames it when all of it is known to be on the disk. Until then, an
 // existing file with the pack's name stays.
-func (t *Tier) bring(pw *writer, k packs.Known, sum [32]byte, fetch func(put func(b []byte) error) error) error {
+func (t *Tier) bring(pw *writer, k packs.Known, sum [32]byte, fetch Fetch) error {
 	if err := t.makeDir(); err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (t *Tier) endHydrate(id uint64, w *writer, good bool) {
 }
 
 // receive makes the whole file, durable and compared with what was decided.
-func (w *writer) receive(fsy fsys.FS, name string, k packs.Known, sum [32]byte, fetch func(put func(b []byte) error) error) (err error) {
+func (w *writer) receive(fsy fsys.FS, name string, k packs.Known, sum [32]byte, fetch Fetch) (err error) {
 	w.w, w.sent, w.err, w.gather = Written{}, 0, nil, w.gather[:0]
 	w.sum.Reset()
 	if w.file, err = fsy.Create(name); err != nil {
@@ -166,8 +166,7 @@ func (w *writer) receive(fsy fsys.FS, name string, k packs.Known, sum [32]byte, 
 	}
 	w.sum.Sum(w.w.Hash[:0])
 	if w.w.Size != k.Size || w.w.Checksum != k.Checksum || w.w.Hash != sum {
-		return fmt.Errorf("%d bytes with checksum %016x came, and not the %d with %016x that were written: %w",
-			w.w.Size, w.w.Checksum, k.Size, k.Checksum, packs.ErrDamaged)
+		return &mismatchError{w.w.Size, w.w.Checksum, k}
 	}
 	if err := w.file.Sync(); err != nil {
 		return err

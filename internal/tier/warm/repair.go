@@ -4,26 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/seekable"
-	"github.com/aof2/aof/internal/segment"
 )
 
 // Repair replaces the file of a local pack that is not Sound. It makes the new file from fetched bytes, as Hydrate
 // does. The old file stays until the new one is known to be on the disk. After an error, either the unchanged old file
 // or the new one is there. Readers of the pack continue in the new file. Repair waits only for running reads of the old
 // file.
-func (t *Tier) Repair(k packs.Known, sum [32]byte, pass Pass, fetch func(put func(b []byte) error) error) error {
+func (t *Tier) Repair(k packs.Known, sum [32]byte, pass Pass, fetch Fetch) error {
 	if err := t.repair(k, sum, pass, fetch); err != nil {
 		return fmt.Errorf("repair %s: %w", packName(k.ID), err)
 	}
 	return nil
 }
 
-func (t *Tier) repair(k packs.Known, sum [32]byte, pass Pass, fetch func(put func(b []byte) error) error) (err error) {
+func (t *Tier) repair(k packs.Known, sum [32]byte, pass Pass, fetch Fetch) (err error) {
 	pw, err := t.beginRepair(k.ID, pass)
 	if err != nil {
 		return err
@@ -55,30 +53,18 @@ func (t *Tier) repair(k packs.Known, sum [32]byte, pass Pass, fetch func(put fun
 // or else rebuilds the seek table from the frames. If more is damaged, or the file is gone or busy, it
 // returns false. After an error, another attempt may succeed.
 func (t *Tier) RepairAlone(k packs.Known, sum [32]byte, pass Pass) (repaired bool, err error) {
-	err = t.Repair(k, sum, pass, func(put func(b []byte) error) error {
-		p, err := t.Pack(k.ID) // the pack stays, because its id is busy
-		if err != nil {
-			return err
+	p, err := t.Pack(k.ID)
+	if err == nil { // each Repair fails if the pack was dropped or replaced since
+		own := FromFile(salvaged{p}, k.Size)
+		err = t.Repair(k, sum, pass, own)
+		if corrected := own.Corrected(err); corrected != nil {
+			err = t.Repair(k, sum, pass, corrected)
+		} else if errors.Is(err, packs.ErrDamaged) {
+			err = t.Repair(k, sum, pass, func(put func(b []byte) error) error {
+				return seekable.WithNewTable(salvaged{p}, k.Size, put)
+			})
 		}
-		var got uint64
-		err = eachBlock(salvaged{p}, k.Size, func(_ int64, b []byte) error {
-			got = segment.Checksum(got, b)
-			return pass.next(len(b))
-		})
-		if err != nil {
-			return err
-		}
-		changed, flipped := segment.ChangedByte(k.Size, got, k.Checksum)
-		if flipped == 0 {
-			return seekable.WithNewTable(salvaged{p}, k.Size, put)
-		}
-		return eachBlock(salvaged{p}, k.Size, func(off int64, b []byte) error {
-			if i := changed - off; i >= 0 && i < int64(len(b)) {
-				b[i] ^= flipped
-			}
-			return put(b)
-		})
-	})
+	}
 	for _, refusal := range []error{packs.ErrDamaged, seekable.ErrDamaged, fs.ErrNotExist, errWhole, ErrUnknown} {
 		if errors.Is(err, refusal) {
 			return false, nil
@@ -95,21 +81,6 @@ func (s salvaged) ReadAt(b []byte, off int64) (int, error) {
 		return 0, err
 	}
 	return len(b), nil
-}
-
-// eachBlock reads size bytes in order, and calls each with every block and its offset.
-func eachBlock(r io.ReaderAt, size int64, each func(off int64, b []byte) error) error {
-	b := make([]byte, min(size, 256<<10))
-	for off := int64(0); off < size; off += int64(len(b)) {
-		b = b[:min(int64(len(b)), size-off)]
-		if n, err := r.ReadAt(b, off); n < len(b) {
-			return err
-		}
-		if err := each(off, b); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 var errWhole = fmt.Errorf("it is whole: %w", fs.ErrExist)
@@ -134,7 +105,7 @@ func (t *Tier) beginRepair(id uint64, pass Pass) (*writer, error) {
 // Encode returns a fetch for Hydrate and Repair that makes the file from the same units as Write did. Another version
 // of the codec may produce other bytes, which Hydrate and Repair report as packs.ErrDamaged. plain is for packs of
 // format 1, which have no note of places.
-func (t *Tier) Encode(plain bool, build func(add func(unit []byte) error) error) (fetch func(put func(b []byte) error) error) {
+func (t *Tier) Encode(plain bool, build func(add func(unit []byte) error) error) Fetch {
 	return func(put func(b []byte) error) error {
 		t.mu.Lock()
 		w, err := t.takeLocked()
