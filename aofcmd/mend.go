@@ -34,9 +34,9 @@ Reading these records is an error, unless a backup mends them after all. On a te
 lists them and asks first; --yes is the answer for those who know. It waits until the bucket
 knows what was given up.
 
-Both first repair a pack on the disk in which only one byte or the seek table is damaged. Its
-records are listed as missing until then. A pack with more damage is replaced by one that has
-its readable records.
+Both first undo a single changed byte in a pack, with --tier all also in an object, and rebuild
+the seek table of a pack on the disk. Such records are listed as missing until then. A pack
+with more damage is replaced by one that has its readable records.
 
 The exit code is 1 as long as records are missing that were not given up. With BACKUP or
 --give-up, it is also 1 if something stays damaged.
@@ -83,6 +83,18 @@ func (a *app) mendCommand() *cobra.Command {
 
 // giveUp gives up what is missing, and no more than somebody at a terminal has agreed to.
 func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most number) error {
+	if most.set && o.Cold { // Mend replaces damaged objects, so a later refusal would keep them from being put back
+		err := a.withRecords(ctx, func(v *aof.View) error {
+			missing, _, err := a.findMissing(ctx, v, o)
+			if err != nil || len(missing) == len(v.Missing()) {
+				return err
+			}
+			return atMost(missing, most)
+		})
+		if err != nil {
+			return err
+		}
+	}
 	if !yes {
 		err := a.agree(ctx, func(*aof.View) error {
 			open, err := a.listMissing(ctx, o, nil)
@@ -167,20 +179,9 @@ func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []st
 				return err
 			}
 		}
-		missing, err := a.missingRecords(ctx, v)
+		missing, found, err := a.findMissing(ctx, v, o)
 		if err != nil {
 			return err
-		}
-		found, err := v.Verify(ctx, o)
-		if err != nil {
-			return err
-		}
-		for _, d := range found.Damage {
-			lost, err := unreadable(ctx, v, d)
-			if err != nil {
-				return err
-			}
-			missing = append(missing, beyond(lost, missing)...)
 		}
 		open, err = a.reportMended(&aof.MendReport{}, missing)
 		if open == 0 && len(found.Damage) > 0 {
@@ -189,6 +190,26 @@ func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []st
 		return err
 	})
 	return open, err
+}
+
+// findMissing verifies the store. It returns the records that no copy has, and the report of the verification.
+func (a *app) findMissing(
+	ctx context.Context, v *aof.View, o aof.VerifyOptions,
+) (missing []aof.MissingRecords, found *aof.Report, err error) {
+	if missing, err = a.missingRecords(ctx, v); err != nil {
+		return nil, nil, err
+	}
+	if found, err = v.Verify(ctx, o); err != nil {
+		return nil, nil, err
+	}
+	for _, d := range found.Damage {
+		lost, err := unreadable(ctx, v, d)
+		if err != nil {
+			return nil, nil, err
+		}
+		missing = append(missing, beyond(lost, missing)...)
+	}
+	return missing, found, nil
 }
 
 // unreadable returns the damaged records that no other copy has either. Of a bucket that cannot be asked nothing is
@@ -398,6 +419,6 @@ func stillMissing(open uint64) error {
 		code: exitDamage, what: plural(open, "record is missing, which no copy has", "records are missing, which no copy has"),
 		do: "`aof mend BACKUP` takes damaged files from a backup. " +
 			"If none has them, `aof mend --give-up` ends the warnings. " +
-			"Both first repair a pack on the disk in which only one byte or the seek table is damaged",
+			"For a damaged object, add `--tier all`. Both first undo a single changed byte in a pack or object",
 	}
 }

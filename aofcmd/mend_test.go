@@ -341,3 +341,19 @@ func TestGivingUpFailsIfAPackCannotBeRepaired(t *testing.T) {
 	c.wantFailure(r, exitDamage, "still damaged")
 	c.wantText(r.stdout, filepath.Base(pack))
 }
+
+func TestARefusalToGiveUpLetsAnObjectBePutBack(t *testing.T) {
+	first, bucket, records := annAndBob(t)
+	first.ok("upload")
+	c := newCLI(t)
+	c.ok("restore", "--from", fileURL(bucket))
+	intact := copyDir(t, filepath.Join(bucket, "packs"))
+	name := filepath.Base(c.harmPack(filepath.Join(bucket, "packs")))
+	c.fails(exitDamage, []string{"nothing was given up"}, "mend", "--give-up", "--tier", "all", "--at-most", "0")
+	if err := os.Rename(filepath.Join(intact, name), filepath.Join(bucket, "packs", name)); err != nil {
+		t.Fatal(err)
+	}
+	if c.ok("cat", "bob") != records {
+		t.Error("records are lost")
+	}
+}
