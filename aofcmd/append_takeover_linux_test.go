@@ -49,10 +49,23 @@ func newWaitGate(answered bool) *waitGate {
 // before returns the address at which a machine is reached through the gate.
 func (g *waitGate) before(s *served) string {
 	return addressOf(s.c.t, func(w http.ResponseWriter, r *http.Request) {
-		if !isWait(r) || g.passes(w, r) {
+		if r.URL.Path == "/v1/commits" {
+			s.commitWithoutUpload(w, r)
+		} else if !isWait(r) || g.passes(w, r) {
 			s.forward(w, r)
 		}
 	})
+}
+
+// commitWithoutUpload passes a commit on without ack=bucket, and answers "not yet". The commit would ask for an upload
+// itself, which can end before the server answers. Then no wait would follow.
+func (s *served) commitWithoutUpload(w http.ResponseWriter, r *http.Request) {
+	r.URL.RawQuery = ""
+	durable := httptest.NewRecorder()
+	s.forward(durable, r)
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(http.StatusAccepted)
+	_, _ = io.WriteString(w, strings.Replace(durable.Body.String(), "{", `{"problem":{"kind":"not-yet"},`, 1))
 }
 
 // passes holds a wait until the gate opens. It reports whether the wait goes on to the machine.
