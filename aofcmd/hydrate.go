@@ -118,7 +118,9 @@ func (a *app) hydrate(ctx context.Context, name string, r *span) error {
 			p.show("hydrate %s: %s of %s", quoteName(name), sizeText(done), sizeText(total))
 		}})
 		report.Packs = int(s.Stats().Hydrated - before)
-		a.replaceObjects(ctx, s)
+		if err := replaceObjects(ctx, s); err != nil {
+			a.note("a damaged object was not put again: %s. `aof verify --tier all` names it", plain(err))
+		}
 		return err
 	})
 	p.done()
@@ -140,14 +142,15 @@ func (a *app) hydrate(ctx context.Context, name string, r *span) error {
 
 // replaceObjects waits until damaged objects are put again whose packs are on the disk. The next life would not know
 // of their damage.
-func (a *app) replaceObjects(ctx context.Context, s *aof.Store) {
+func replaceObjects(ctx context.Context, s *aof.Store) error {
 	replaceable := func(d aof.KnownDamage) bool { return d.Spared && strings.HasPrefix(d.File, "packs/") }
 	if !slices.ContainsFunc(s.Damaged(), replaceable) {
-		return
+		return nil
 	}
-	if err := s.Upload(ctx); err != nil && slices.ContainsFunc(s.Damaged(), replaceable) {
-		a.note("a damaged object was not put again: %s. `aof verify --tier all` names it", plain(err))
+	if err := s.Upload(ctx); slices.ContainsFunc(s.Damaged(), replaceable) {
+		return err
 	}
+	return nil
 }
 
 func hydratedText(r wire.Hydrated, w io.Writer) {

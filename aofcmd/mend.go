@@ -85,7 +85,7 @@ func (a *app) mendCommand() *cobra.Command {
 func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most number) error {
 	if most.set && o.Cold { // Mend replaces damaged objects, so a later refusal would keep them from being put back
 		err := a.withRecords(ctx, func(v *aof.View) error {
-			missing, _, err := a.findMissing(ctx, v, o)
+			missing, _, err := findMissing(ctx, a, v, o)
 			if err != nil || len(missing) == len(v.Missing()) {
 				return err
 			}
@@ -179,7 +179,7 @@ func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []st
 				return err
 			}
 		}
-		missing, found, err := a.findMissing(ctx, v, o)
+		missing, found, err := findMissing(ctx, a, v, o)
 		if err != nil {
 			return err
 		}
@@ -193,8 +193,8 @@ func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []st
 }
 
 // findMissing verifies the store. It returns the records that no copy has, and the report of the verification.
-func (a *app) findMissing(
-	ctx context.Context, v *aof.View, o aof.VerifyOptions,
+func findMissing(
+	ctx context.Context, a *app, v *aof.View, o aof.VerifyOptions,
 ) (missing []aof.MissingRecords, found *aof.Report, err error) {
 	if missing, err = a.missingRecords(ctx, v); err != nil {
 		return nil, nil, err

@@ -214,7 +214,8 @@ func (r *verifyReport) verdict() error {
 		} else if len(r.rest) > 0 {
 			ways = append(ways, "no record is harmed, all can be read, and the store can stay in use. "+r.elsewhere()+" takes whole files from a backup")
 		}
-		if slices.ContainsFunc(r.rest, func(d wire.Damage) bool { return strings.HasPrefix(d.File, "packs/") }) {
+		inObject := func(d wire.Damage) bool { return d.First > 0 && strings.HasPrefix(d.File, "packs/") }
+		if slices.ContainsFunc(r.rest, inObject) {
 			ways = append(ways, "If only one byte of an object has changed, `aof hydrate STREAM` brings all its records back")
 		}
 		f.do = strings.Join(ways, ". ")
