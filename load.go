@@ -196,7 +196,7 @@ func (l *loaded) openTiers(fsy fsys.FS, cat *catalog.Catalog, opts *Options, mod
 		cfg := cold.Config{Store: opts.Cold, Owner: l.store, Cache: cache, Packs: there, Random: randomOf(opts.FS), GiveWay: l.giveWay(opts.FS), Yield: yieldsOf(opts.FS), Expires: events.expires}
 		if mode == loadToOpen && !opts.HotOnly && !opts.HydrateAskedOnly {
 			l.usage = mover.NewUsage(opts.WarmBudget)
-			cfg.Fetched = l.usage.Fetched
+			cfg.Fetched, cfg.Damaged = l.usage.Fetched, l.usage.Wake
 		}
 		l.cold = cold.Open(cfg)
 	}

@@ -50,7 +50,14 @@ func (u *Usage) Fetched(pack uint64, size, bytes int64) {
 		u.mu.muchRead = append(u.mu.muchRead, pack)
 	}
 	u.mu.Unlock()
-	if became && u.wake != nil {
+	if became {
+		u.Wake()
+	}
+}
+
+// Wake has the mover look for packs to hydrate or repair.
+func (u *Usage) Wake() {
+	if u.wake != nil {
 		u.wake()
 	}
 }

@@ -42,10 +42,7 @@ func (l *loneObject) mend() error {
 
 // meet has a reader meet the damage, and lets the store do what it does by itself.
 func (l *loneObject) meet(t *testing.T) {
-	if _, lost := readBehind(t, l.stream); len(lost) == 0 {
-		t.Fatal("the reader met no damage")
-	}
-	_ = l.store.Upload(kit.Ctx) // it may report the damage
+	readBehind(t, l.stream)
 	synctest.Wait()
 }
 
@@ -115,9 +112,10 @@ func TestMoreObjectsAreRepairedThanFitOnTheDisk(t *testing.T) {
 			bucket := objecttest.NewMemory()
 			o := kit.Cold(bucket)
 			o.HydrateAskedOnly = mends
-			d, s, st, _ := kit.Frozen(t, o)
-			for s.Stats().Evicted < 2*uint64(kit.Local(s)) {
-				kit.Fill(t, st, 20, 800)
+			o.HotBudget = 480 << 10 // most packs have no hot file
+			d, s, st := kit.Active(t, o)
+			for n := uint64(0); s.Stats().Packs < 30; n++ {
+				kit.Append(t, st, kit.Noise(n, 3000))
 				synctest.Wait()
 			}
 			d.ExpectDamage()
@@ -139,4 +137,32 @@ func TestMoreObjectsAreRepairedThanFitOnTheDisk(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The pack is so large that one read does not count as reading it often, which would have it hydrated too.
+func TestOneReadOfALargeObjectStartsItsRepair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket := objecttest.NewMemory()
+		o := &aof.Options{HotFileSize: 2 << 20, Cold: bucket, UploadEvery: aof.Forever}
+		_, s, st := kit.Active(t, o)
+		for n := range uint64(150) {
+			kit.Append(t, st, kit.Noise(n, 10_000))
+		}
+		kit.Expect(t, "upload", s.Upload(kit.Ctx), nil)
+		key := s.Packs()[0].Key
+		kit.Expect(t, "close", s.Close(), nil)
+		d := aoftest.NewDisk(t)
+		d.ExpectDamage()
+		d.Restore(bucket, nil)
+		s, st = kit.Open(t, d, o)
+		kit.Fill(t, st, 1, 10)
+		<-time.After(time.Minute)
+		if !bucket.Tamper(key, func(b []byte) []byte { b[1000] ^= 1; return b }) {
+			t.Fatal("there is no object")
+		}
+		_, _ = kit.Reader(t, st, aof.ReaderOptions{To: 1}).Next(kit.Ctx) // the repair may overtake it
+		<-time.After(10 * time.Second)
+		_, err := kit.Reader(t, st, aof.ReaderOptions{To: 1}).Next(kit.Ctx)
+		kit.Expect(t, "the second read", err, nil)
+	})
 }

@@ -101,6 +101,9 @@ func (p *Part) readContext(ctx context.Context, b []byte, off int64) (n int, err
 		return 0, fmt.Errorf("%s: %w", p.key, ErrUnknown)
 	case lost(err):
 		p.tier.doubts.Set(p.ID, true)
+		if p.tier.damaged != nil {
+			p.tier.damaged()
+		}
 	}
 	return n, err
 }

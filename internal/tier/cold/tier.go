@@ -79,6 +79,9 @@ type Config struct {
 	// may be nil.
 	Fetched func(pack uint64, size, bytes int64)
 
+	// Damaged is called when a reader has put an object in doubt. It must return soon. It may be nil.
+	Damaged func()
+
 	// Expires is called for the first object that was put and that a rule of the bucket is going to delete. It may be nil.
 	Expires func(key string, at time.Time)
 
@@ -99,6 +102,7 @@ type Tier struct {
 	remote  *remote
 	spans   *spans
 	doubts  packs.Doubts
+	damaged func()          // Config.Damaged
 	asking  chan struct{}   // the token for keepsOut
 	ctx     context.Context // the tier's own lifetime
 	end     context.CancelCauseFunc
@@ -127,7 +131,7 @@ func Open(cfg Config) *Tier {
 		cfg.Fetchers = DefaultFetchers
 	}
 	t := &Tier{owner: cfg.Owner, cache: cfg.Cache, objects: &objects{Store: cfg.Store, expires: cfg.Expires}}
-	t.remote = newRemote(t.objects, cfg.Patience, cfg.Random)
+	t.remote, t.damaged = newRemote(t.objects, cfg.Patience, cfg.Random), cfg.Damaged
 	t.ctx, t.end = context.WithCancelCause(context.Background())
 	t.spans, t.asking = newSpans(t.ctx, t.remote, cfg), make(chan struct{}, 1)
 	t.mu.packs, t.mu.erased, t.mu.lands = map[uint64]*Pack{}, map[uint64]*Pack{}, map[Object]time.Time{}
