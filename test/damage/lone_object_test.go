@@ -154,7 +154,7 @@ func TestOneReadOfALargeObjectStartsItsRepair(t *testing.T) {
 		d := aoftest.NewDisk(t)
 		d.ExpectDamage()
 		d.Restore(bucket, nil)
-		s, st = kit.Open(t, d, o)
+		_, st = kit.Open(t, d, o)
 		kit.Fill(t, st, 1, 10)
 		<-time.After(time.Minute)
 		if !bucket.Tamper(key, func(b []byte) []byte { b[1000] ^= 1; return b }) {
