@@ -71,14 +71,7 @@ func TestHydrateRepairsADamagedPack(t *testing.T) {
 	c, _ := frozen(t)
 	c.ok(append([]string{"hydrate", "orders"}, roomyFlags...)...)
 	path := filepath.Join(c.dir, decode[segmentsReport](t, c.ok("segments", "--json")).Packs[0].Path)
-	b, err := os.ReadFile(path)
-	if err == nil {
-		b[len(b)/2] ^= 1
-		err = os.WriteFile(path, b, 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	c.flipMiddle(path)
 	c.fails(exitDamage, []string{"`aof hydrate orders` fetches them again\n"}, "verify")
 	c.wantText(c.ok(append([]string{"hydrate", "orders"}, roomyFlags...)...), "orders: hydrated 1 pack, ")
 	c.ok("verify")
@@ -107,15 +100,16 @@ func TestWhatKeepsFromHydratingIsNamed(t *testing.T) {
 func TestHydrateUndoesAChangedByteAsVerifyAdvises(t *testing.T) {
 	c, bucket := frozen(t)
 	path := filepath.Join(bucket, decode[segmentsReport](t, c.ok("segments", "--json")).Packs[0].Key)
-	b, err := os.ReadFile(path)
-	if err == nil {
-		b[len(b)/2] ^= 1
-		err = os.WriteFile(path, b, 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	c.flipMiddle(path)
 	c.fails(exitDamage, []string{"`aof hydrate STREAM` brings all its records back"}, "verify", "--tier", "all")
 	c.ok2(append([]string{"hydrate", "orders"}, roomyFlags...)...)
 	c.ok("verify", "--tier", "all")
+}
+
+// flipMiddle changes one bit in the middle of a file.
+func (c *cli) flipMiddle(path string) {
+	b, err := os.ReadFile(path)
+	c.must(err)
+	b[len(b)/2] ^= 1
+	c.must(os.WriteFile(path, b, 0o600))
 }
