@@ -343,7 +343,7 @@ var causes = []struct {
 }{
 	{aof.ErrLocked, exitUnavailable, "stop that program, or look while it runs: ls, info, segments, verify and cat --read-only need no lock"},
 	{aof.ErrVersion, exitUnavailable, "use the version of aof that wrote it, or a later one. Nothing was changed"},
-	{aof.ErrFenced, exitUnavailable, "find out which store is to keep this bucket, and whether --cold names the right one. `aof upload --adopt` takes it back from a copy of this store, and `aof upload --new-bucket` accepts an empty one"},
+	{aof.ErrFenced, exitUnavailable, "find out which store is to keep this bucket, and whether --cold names the right one. If it is a directory, check first that its disk is mounted. `aof upload --adopt` takes it back from a copy of this store, and `aof upload --new-bucket` accepts an empty one"},
 	{aof.ErrUnavailable, exitUnavailable, "run the same command again when the bucket answers. `aof probe URL` says what is wrong with it, and `aof config` which it is"},
 	{aof.ErrNotLocal, exitUnavailable, "leave out --local, and name the bucket with --cold URL"},
 	{aof.ErrDiverged, exitDamage, "think over what was made of records up to the cursor, then begin anew"},

@@ -165,6 +165,11 @@ var situations = []struct {
 		"The bucket is not there: nothing is uploaded.", "restart the server, and then run `aof upload --adopt`",
 	},
 	{
+		"the server started on an empty mount point",
+		withBucket(aof.Stats{UploadErr: errors.Join(aof.ErrFenced, errors.New("the bucket has no head"))}),
+		"The bucket cannot be used: nothing is uploaded.", "check first that its disk is mounted",
+	},
+	{
 		"a service went silent",
 		checkup.State{Silent: []checkup.Silence{{"web1", 12 * time.Minute}}},
 		`"web1" is silent: it had records in each minute, and none for 12m.`, "Look whether the program that writes them runs",
