@@ -36,17 +36,31 @@ func (a *app) agree(ctx context.Context, dryRun func(*aof.View) error) error {
 	if !a.isAsked() {
 		return nil
 	}
-	var plan bytes.Buffer
-	out, json, args := a.out, a.json, a.args
-	a.out, a.json = &plan, false
-	a.args = slices.Insert(slices.Clone(args), endOfFlags(args), "--dry-run", "--json=false") // for a server, where the whole verb runs
-	err := a.withView(ctx, dryRun)
-	a.out, a.json, a.args = out, json, args
-	var ran *ranElsewhere
-	if err != nil && !(errors.As(err, &ran) && ran.code == exitDone) {
+	plan, err := rehearse(a, false, func() error { return a.withView(ctx, dryRun) })
+	if err != nil {
 		return err
 	}
-	fmt.Fprintf(a.err, "%sThis cannot be undone. Go on? [y/N] ", plan.String())
+	fmt.Fprintf(a.err, "%s", plan)
+	return askToGoOn(ctx, a)
+}
+
+// rehearse returns what dryRun prints. If another program runs the whole verb for it, the verb gets --dry-run there.
+func rehearse(a *app, asJSON bool, dryRun func() error) ([]byte, error) {
+	var plan bytes.Buffer
+	out, json, args := a.out, a.json, a.args
+	a.out, a.json = &plan, asJSON
+	a.args = slices.Insert(slices.Clone(args), endOfFlags(args), "--dry-run", fmt.Sprintf("--json=%t", asJSON))
+	err := dryRun()
+	a.out, a.json, a.args = out, json, args
+	if ran, is := errors.AsType[*ranElsewhere](err); is && ran.code == exitDone {
+		err = nil
+	}
+	return plan.Bytes(), err
+}
+
+// askToGoOn asks at the terminal, and fails unless the answer is yes.
+func askToGoOn(ctx context.Context, a *app) error {
+	fmt.Fprint(a.err, "This cannot be undone. Go on? [y/N] ")
 	answers := make(chan string, 1)
 	go func() { // it goes with the program if nobody answers
 		line, _ := bufio.NewReader(a.in).ReadString('\n')

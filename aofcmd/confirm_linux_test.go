@@ -1,6 +1,8 @@
 package aofcmd
 
 import (
+	"bufio"
+	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -71,4 +73,26 @@ func TestWhoeverGivesUpIsShownAll(t *testing.T) {
 			t.Errorf("exit code %d\n%s", code, shown)
 		}
 	})
+}
+
+func TestGivingUpAtATerminalCoversOnlyWhatWasShown(t *testing.T) {
+	c, _ := withDamagedObject(t)
+	away := c.serve("--remote-admin").away()
+	terminal, screen := c.terminal(80)
+	cmd := away.command("mend", "--give-up")
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal
+	c.must(errors.Join(cmd.Start(), terminal.Close()))
+	shown := bufio.NewReader(screen)
+	question, _ := shown.ReadString('?')
+	c.wantText(question, "no record is known to be missing", "Go on?")
+
+	c.fails(exitDamage, []string{"corrupt"}, "cat", "ann") // the server learns of the damage after the question
+	_, err := io.WriteString(screen, "y\n")
+	c.must(err)
+	rest, _ := io.ReadAll(shown) // it ends with an error once nobody has the terminal any more
+	if cmd.Wait() == nil {
+		t.Errorf("more was given up than was shown: %s", rest)
+	}
+	again, _ := c.answering("y", "mend", "--give-up")
+	c.wantText(again, "1 to 200 are missing, and stood in packs/", "1 to 200 are missing, and given up")
 }

@@ -2,12 +2,11 @@ package aofcmd
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -19,7 +18,8 @@ import (
 
 const mendHelp = `Without BACKUP, or with --dry-run, verify the store, list the records that no copy has any more,
 neither on the disk nor in the bucket, and change nothing. All others are safe, and go on into
-packs and the bucket. The bucket is only listed; --tier all reads its objects too.
+packs and the bucket. The bucket is only listed, except for objects that a running program knows
+to be damaged; --tier all reads all objects.
 
 With BACKUP, the directory of a backup, verify the store, and replace each damaged file by the
 copy there. Files that are complete never change, so every backup made since has the same
@@ -38,8 +38,9 @@ Both first undo a single changed byte in a pack, with --tier all also in an obje
 the seek table of a pack on the disk. Such records are listed as missing until then. A pack
 with more damage is replaced by one that has its readable records.
 
-The exit code is 1 as long as records are missing that were not given up. With BACKUP or
---give-up, it is also 1 if something stays damaged.
+The exit code is 1 as long as records are missing that were not given up, or a pack is damaged
+and the bucket with its copy cannot be read. With BACKUP or --give-up, it is also 1 if something
+stays damaged.
 
 With --json, mended are the files that were replaced, damaged those of which the backup has no
 intact copy, and found is how many missing records are back. uploaded are damaged objects whose
@@ -58,6 +59,13 @@ func (a *app) mendCommand() *cobra.Command {
 		Args:    arguments(0, 1, "[BACKUP]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, o := cmd.Context(), aof.VerifyOptions{Cold: tier.value == "all"}
+			if len(args) > 0 && a.open == nil { // another program may do it, which has another working directory
+				backup := absolutePath(args[0])
+				if at := slices.Index(a.args, args[0]); at >= 0 {
+					a.args = slices.Replace(slices.Clone(a.args), at, at+1, backup)
+				}
+				args = []string{backup}
+			}
 			switch {
 			case len(args) > 0 && giveUp:
 				return usagef("mend from the backup first, then see what is left", "--give-up goes without BACKUP")
@@ -83,28 +91,13 @@ func (a *app) mendCommand() *cobra.Command {
 
 // giveUp gives up what is missing, and no more than somebody at a terminal has agreed to.
 func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most number) error {
-	if most.set && o.Cold { // Mend replaces damaged objects, so a later refusal would keep them from being put back
-		err := a.withRecords(ctx, func(v *aof.View) error {
-			missing, _, err := findMissing(ctx, a, v, o)
-			if err != nil || len(missing) == len(v.Missing()) {
-				return err
-			}
-			return atMost(missing, most)
-		})
+	if !yes && a.isAsked() {
+		shown, err := agreeToGiveUp(ctx, a, o)
 		if err != nil {
 			return err
 		}
-	}
-	if !yes {
-		err := a.agree(ctx, func(*aof.View) error {
-			open, err := a.listMissing(ctx, o, nil)
-			if !most.set {
-				most = number{value: open, set: true}
-			}
-			return err
-		})
-		if err != nil {
-			return err
+		if !most.set || shown < most.value {
+			most = number{value: shown, set: true}
 		}
 	}
 	if most.set && a.open == nil { // for another program that does it
@@ -112,18 +105,14 @@ func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most nu
 	}
 	a.writes = true
 	return a.withStore(ctx, false, func(s *aof.Store) error {
-		missing, err := a.missingRecords(ctx, s)
-		if err == nil && len(missing) > len(s.Missing()) { // Mend would count the objects that are gone as lost
-			err = atMost(missing, most)
-		}
-		if err != nil {
+		if err := spareObjects(ctx, a, s, o, most); err != nil {
 			return err
 		}
 		found, err := s.Mend(ctx, nil, o) // or damage in the open file would be found later
 		if err != nil {
 			return ifIncomplete(err)
 		}
-		missing = s.Missing()
+		missing := s.Missing()
 		if err := atMost(missing, most); err != nil {
 			return err
 		}
@@ -135,7 +124,50 @@ func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most nu
 				return err
 			}
 		}
-		return a.mended(afterGivingUp(ctx, s, found.Damaged), s.Missing())
+		return a.mended(ctx, s, afterGivingUp(ctx, s, found.Damaged))
+	})
+}
+
+// agreeToGiveUp shows what is missing at the terminal, and asks. It returns how many records the answer covers.
+func agreeToGiveUp(ctx context.Context, a *app, o aof.VerifyOptions) (shown uint64, err error) {
+	printed, err := rehearse(a, true, func() error {
+		_, err := a.listMissing(ctx, o, nil)
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	var report mendReport
+	if err := json.Unmarshal(printed, &report); err != nil {
+		return 0, fmt.Errorf("read the list of missing records: %w", err)
+	}
+	for _, m := range report.Lacks {
+		if !m.GivenUp {
+			shown += uint64(m.Last + 1 - m.First)
+		}
+	}
+	report.text(a.err)
+	return shown, askToGoOn(ctx, a)
+}
+
+// spareObjects applies the limit before Mend if Mend would replace an object. A refusal after that would come too late
+// to put an intact version of the object back.
+func spareObjects(ctx context.Context, a *app, s *aof.Store, o aof.VerifyOptions, most number) error {
+	if !most.set || s.Options().Cold == nil {
+		return nil
+	}
+	a.looked = true // the recovery was told when the store was opened
+	return a.view(ctx, s.Options().Cold, func(v *aof.View) error {
+		l, err := findLosses(ctx, a, v, o)
+		switch {
+		case err != nil:
+			return err
+		case l.unknown != nil:
+			return l.unknown
+		case l.inObject:
+			return atMost(l.missing, most)
+		}
+		return nil
 	})
 }
 
@@ -167,141 +199,6 @@ func atMost(missing []aof.MissingRecords, most number) error {
 	return nil
 }
 
-// listMissing verifies the store, and lists the records that no copy has. It changes nothing, and returns how many of
-// them are looked for. A backup that is named has to be one of this store.
-func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []string) (open uint64, err error) {
-	err = a.withRecords(ctx, func(v *aof.View) error {
-		if why := v.Recovery().ReadOnly; why != nil {
-			return why // more may be missing than anybody knows
-		}
-		for _, backup := range backups {
-			if err := withBackup(ctx, a.dir, backup, v.End(), func(*aof.View) error { return nil }); err != nil {
-				return err
-			}
-		}
-		missing, found, err := findMissing(ctx, a, v, o)
-		if err != nil {
-			return err
-		}
-		open, err = a.reportMended(&aof.MendReport{}, missing)
-		if open == 0 && len(found.Damage) > 0 {
-			a.note("%s all the same: `aof verify --tier all` says what to do", isDamaged(len(found.Damage)))
-		}
-		return err
-	})
-	return open, err
-}
-
-// findMissing verifies the store. It returns the records that no copy has, and the report of the verification.
-func findMissing(
-	ctx context.Context, a *app, v *aof.View, o aof.VerifyOptions,
-) (missing []aof.MissingRecords, found *aof.Report, err error) {
-	if missing, err = a.missingRecords(ctx, v); err != nil {
-		return nil, nil, err
-	}
-	if found, err = v.Verify(ctx, o); err != nil {
-		return nil, nil, err
-	}
-	for _, d := range found.Damage {
-		lost, err := unreadable(ctx, v, d)
-		if err != nil {
-			return nil, nil, err
-		}
-		missing = append(missing, beyond(lost, missing)...)
-	}
-	return missing, found, nil
-}
-
-// unreadable returns the damaged records that no other copy has either. Of a bucket that cannot be asked nothing is
-// known.
-func unreadable(ctx context.Context, v *aof.View, d aof.Damage) (lost []aof.MissingRecords, err error) {
-	if d.Stream == "" || d.First == 0 {
-		return nil, nil
-	}
-	info, err := v.Stream(d.Stream)
-	if err != nil {
-		return nil, err
-	}
-	r, err := v.Reader(d.Stream, aof.ReaderOptions{From: max(d.First, info.Bounds.First), To: d.Last})
-	if err != nil {
-		return nil, err
-	}
-	for err == nil {
-		_, err = r.Next(ctx)
-		if c, is := errors.AsType[*aof.CorruptError](err); is && c.First != 0 {
-			lost, err = append(lost, aof.MissingRecords{Stream: d.Stream, ID: info.ID, First: c.First, Last: c.Last, File: d.File}), nil
-		}
-	}
-	if errors.Is(err, io.EOF) || errors.Is(err, aof.ErrUnavailable) {
-		err = nil
-	}
-	return lost, errors.Join(err, r.Close())
-}
-
-// beyond returns those of some records that are not among others.
-func beyond(records, others []aof.MissingRecords) []aof.MissingRecords {
-	for _, o := range others {
-		var rest []aof.MissingRecords
-		for _, m := range records {
-			if m.ID != o.ID {
-				rest = append(rest, m)
-				continue
-			}
-			before, behind := m, m
-			if before.Last = min(m.Last, o.First-1); before.First <= before.Last {
-				rest = append(rest, before)
-			}
-			if behind.First = max(m.First, o.Last+1); behind.First <= behind.Last {
-				rest = append(rest, behind)
-			}
-		}
-		records = rest
-	}
-	return records
-}
-
-// inventory is what a store and a view have in common for missingRecords.
-type inventory interface {
-	Missing() []aof.MissingRecords
-	MissingObjects(context.Context) ([]aof.MissingObject, error)
-	Streams() iter.Seq2[string, aof.StreamInfo]
-	Packs() []aof.PackInfo
-	Files() []aof.FileInfo
-}
-
-// missingRecords lists the records that are missing, with those whose only object is gone from the bucket. Of one that
-// cannot be asked nothing is known.
-func (a *app) missingRecords(ctx context.Context, v inventory) ([]aof.MissingRecords, error) {
-	missing := v.Missing()
-	objects, err := v.MissingObjects(ctx)
-	if errors.Is(err, aof.ErrUnavailable) {
-		if a.settings.Given.Bucket != "" {
-			a.note("the bucket cannot be asked for what it lacks: %v", err)
-		}
-		return missing, nil
-	} else if err != nil {
-		return nil, err
-	}
-	began := map[uint32]aof.Seq{}
-	for _, info := range v.Streams() {
-		began[info.ID] = info.Bounds.First
-	}
-	for _, p := range v.Packs() {
-		isHot := func(f aof.FileInfo) bool { return f.ID == p.File }
-		if p.Local || slices.ContainsFunc(v.Files(), isHot) || !slices.ContainsFunc(objects, func(o aof.MissingObject) bool { return o.Key == p.Key }) {
-			continue
-		}
-		for _, r := range p.Runs {
-			if first, there := began[r.ID]; there && first <= r.Last {
-				first = max(first, r.First)
-				m := aof.MissingRecords{Stream: r.Stream, ID: r.ID, First: first, Last: r.Last, File: p.Key}
-				missing = append(missing, beyond([]aof.MissingRecords{m}, missing)...)
-			}
-		}
-	}
-	return missing, nil
-}
-
 // ofMend keeps whoever is on another machine from having files of this one read.
 func ofMend(args []string) (aofhttp.Right, string, error) {
 	if len(args) > 0 {
@@ -320,17 +217,6 @@ type mendReport struct {
 }
 
 func (a *app) mendFrom(ctx context.Context, backup string, o aof.VerifyOptions) error {
-	if a.open == nil { // another program may do it, which has another working directory
-		path, err := filepath.Abs(backup)
-		if err != nil {
-			return err
-		}
-		if at := slices.Index(a.args, backup); at >= 0 {
-			a.args = slices.Clone(a.args)
-			a.args[at] = path
-		}
-		backup = path
-	}
 	a.writes = true
 	return a.withStore(ctx, false, func(s *aof.Store) error {
 		return withBackup(ctx, a.dir, backup, s.End(), func(v *aof.View) error {
@@ -338,7 +224,7 @@ func (a *app) mendFrom(ctx context.Context, backup string, o aof.VerifyOptions) 
 			if err != nil {
 				return ifIncomplete(err)
 			}
-			return a.mended(rep, s.Missing())
+			return a.mended(ctx, s, rep)
 		})
 	})
 }
@@ -364,18 +250,30 @@ func withBackup(ctx context.Context, dir string, backup string, end aof.Position
 
 // mended reports what was mended and what is missing. It fails as long as records are looked for, or something is
 // damaged.
-func (a *app) mended(rep *aof.MendReport, missing []aof.MissingRecords) error {
-	open, err := a.reportMended(rep, missing)
+func (a *app) mended(ctx context.Context, s *aof.Store, rep *aof.MendReport) error {
+	open, err := a.reportMended(rep, s.Missing())
 	switch {
 	case err != nil:
 		return err
-	case open == 0 && len(rep.Damaged) > 0:
+	case open > 0:
+		return stillMissing(open)
+	case len(rep.Damaged) > 0:
 		return &failure{
 			code: exitDamage, what: plural(len(rep.Damaged), "file or object is still damaged", "files or objects are still damaged"),
 			do: "`aof verify --tier all` says what to do. If the disk or the bucket failed, run the same command again",
 		}
 	}
-	return stillMissing(open)
+	uploaded := uploadedPacks(s.Packs(), s.Files())
+	for _, d := range s.Damaged() {
+		if uploaded[d.File] == nil {
+			continue
+		}
+		if _, err := s.MissingObjects(ctx); err != nil { // Mend leaves the repair to the store, which needs the bucket
+			return needsBucket(d.File, err)
+		}
+		break
+	}
+	return nil
 }
 
 // reportMended returns how many of the missing records are looked for.

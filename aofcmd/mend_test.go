@@ -347,13 +347,75 @@ func TestARefusalToGiveUpLetsAnObjectBePutBack(t *testing.T) {
 	first.ok("upload")
 	c := newCLI(t)
 	c.ok("restore", "--from", fileURL(bucket))
-	intact := copyDir(t, filepath.Join(bucket, "packs"))
-	name := filepath.Base(c.harmPack(filepath.Join(bucket, "packs")))
+	putBack := c.harmObject(bucket)
 	c.fails(exitDamage, []string{"nothing was given up"}, "mend", "--give-up", "--tier", "all", "--at-most", "0")
-	if err := os.Rename(filepath.Join(intact, name), filepath.Join(bucket, "packs", name)); err != nil {
-		t.Fatal(err)
-	}
+	putBack()
 	if c.ok("cat", "bob") != records {
 		t.Error("records are lost")
 	}
+}
+
+// withDamagedObject returns a restored store whose only object is damaged, and what puts the intact object back.
+func withDamagedObject(t *testing.T) (c *cli, putBack func()) {
+	first, bucket, _ := annAndBob(t)
+	first.ok("upload")
+	c = newCLI(t)
+	c.ok("restore", "--from", fileURL(bucket))
+	return c, c.harmObject(bucket)
+}
+
+// harmObject damages the first object of a bucket, and returns what puts the intact object back.
+func (c *cli) harmObject(bucket string) (putBack func()) {
+	intact := copyDir(c.t, filepath.Join(bucket, "packs"))
+	object := c.harmPack(filepath.Join(bucket, "packs"))
+	return func() { c.must(os.Rename(filepath.Join(intact, filepath.Base(object)), object)) }
+}
+
+// withDamagedPack returns a store whose pack is damaged on the disk, and has its only other copy in the bucket.
+func withDamagedPack(t *testing.T) (c *cli, bucket, records string) {
+	c, bucket, records = annAndBob(t)
+	c.ok("upload")
+	c.ok("forget", "ann") // the journal files go
+	c.harmPack(filepath.Join(c.dir, "warm"))
+	return c, bucket, records
+}
+
+func TestMendListsAndSparesAnObjectThatTheServerHasMet(t *testing.T) {
+	c, putBack := withDamagedObject(t)
+	c.serve("--listen", "none")
+	c.fails(exitDamage, []string{"corrupt"}, "cat", "ann") // nobody reads bob
+	r := c.run("mend")
+	c.wantFailure(r, exitDamage, "201 records are missing")
+	c.wantText(r.stdout, "bob: records 1 to 200 are missing, and stood in packs/")
+	c.fails(exitDamage, []string{"nothing was given up"}, "mend", "--give-up", "--at-most", "200")
+	putBack()
+	c.ok("cat", "bob")
+}
+
+func TestARefusalToGiveUpSparesTheObjectOfADamagedPack(t *testing.T) {
+	c, bucket, records := withDamagedPack(t)
+	putBack := c.harmObject(bucket)
+	c.fails(exitDamage, []string{"nothing was given up"}, "mend", "--give-up", "--at-most", "0")
+	putBack()
+	if c.ok2("cat", "bob") != records {
+		t.Error("records are lost")
+	}
+}
+
+func TestMendFailsIfADamagedPackNeedsABucketThatIsAway(t *testing.T) {
+	c, bucket, _ := withDamagedPack(t)
+	for _, cold := range []string{"none", fileURL(filepath.Join(bucket, "away"))} {
+		for _, args := range []string{"mend", "mend --give-up", "mend --give-up --at-most 0"} {
+			r := c.run(append(strings.Fields(args), "--cold", cold)...)
+			c.wantFailure(r, exitDamage, "warm/", "not known whether the bucket has its records")
+		}
+	}
+	c.wantText(c.ok2("mend"), "no record is known to be missing")
+}
+
+func TestMendListsADamagedPackWhoseObjectIsGoneBesideAServer(t *testing.T) {
+	c, bucket, _ := withDamagedPack(t)
+	c.must(os.Remove(c.harmPack(filepath.Join(bucket, "packs"))))
+	c.serve("--listen", "none")
+	c.wantFailure(c.run("mend"), exitDamage, "200 records are missing")
 }
