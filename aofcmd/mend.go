@@ -42,8 +42,8 @@ The exit code is 1 as long as records are missing that were not given up, or a p
 and the bucket with its copy cannot be read. With BACKUP or --give-up, it is also 1 if something
 stays damaged.
 
-With --json, mended are the files that were replaced, damaged those of which the backup has no
-intact copy, and found is how many missing records are back. uploaded are damaged objects whose
+With --json, mended are the files that were replaced, damaged those for which no intact copy
+was found, and found is how many missing records are back. uploaded are damaged objects whose
 records the bucket has again, and upload_error is there if it may lack what was mended:
   {"mended":["journal/..."],"damaged":[],"found":1,"uploaded":[],
    "lacks":[{"stream":"s","id":1,"first":4,"last":5,"file":"journal/...","given_up":false}]}`
@@ -251,29 +251,37 @@ func withBackup(ctx context.Context, dir string, backup string, end aof.Position
 // mended reports what was mended and what is missing. It fails as long as records are looked for, or something is
 // damaged.
 func (a *app) mended(ctx context.Context, s *aof.Store, rep *aof.MendReport) error {
+	file, away := unrepaired(ctx, s)
+	if away != nil && !slices.Contains(rep.Damaged, file) {
+		rep.Damaged = append(rep.Damaged, file)
+	}
 	open, err := a.reportMended(rep, s.Missing())
 	switch {
 	case err != nil:
 		return err
 	case open > 0:
 		return stillMissing(open)
+	case away != nil:
+		return away
 	case len(rep.Damaged) > 0:
 		return &failure{
 			code: exitDamage, what: plural(len(rep.Damaged), "file or object is still damaged", "files or objects are still damaged"),
 			do: "`aof verify --tier all` says what to do. If the disk or the bucket failed, run the same command again",
 		}
 	}
-	uploaded := uploadedPacks(s.Packs(), s.Files())
-	for _, d := range s.Damaged() {
-		if uploaded[d.File] == nil {
-			continue
-		}
-		if _, err := s.MissingObjects(ctx); err != nil { // Mend leaves the repair to the store, which needs the bucket
-			return needsBucket(d.File, err)
-		}
-		break
-	}
 	return nil
+}
+
+// unrepaired returns a damaged pack that the store cannot repair because its bucket does not answer, and the failure
+// for it. Mend leaves a pack that has an object out of its report.
+func unrepaired(ctx context.Context, s *aof.Store) (file string, why error) {
+	known, uploaded := s.Damaged(), uploadedPacks(s.Packs(), s.Files())
+	if i := slices.IndexFunc(known, func(d aof.KnownDamage) bool { return uploaded[d.File] != nil }); i >= 0 {
+		if _, err := s.MissingObjects(ctx); err != nil {
+			return known[i].File, needsBucket(known[i].File, err)
+		}
+	}
+	return "", nil
 }
 
 // reportMended returns how many of the missing records are looked for.

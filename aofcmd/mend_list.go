@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/aof2/aof"
 )
@@ -32,7 +33,7 @@ func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []st
 		if err != nil {
 			return err
 		}
-		if open, err = a.reportMended(&aof.MendReport{}, l.missing); err != nil {
+		if open, err = a.reportMended(&aof.MendReport{Damaged: slices.Compact(l.unsure)}, l.missing); err != nil {
 			return err
 		}
 		if open == 0 && l.damaged > 0 && l.unknown == nil {
@@ -48,6 +49,7 @@ type losses struct {
 	missing  []aof.MissingRecords // the records that no copy has
 	inObject bool                 // some of them stood in an object that the catalog still counts as their copy
 	damaged  int                  // ranges that did not verify, with or without another copy
+	unsure   []string             // damaged files whose copy in the bucket could not be read
 	unknown  error                // why more records may be missing; nil if the list is complete
 }
 
@@ -81,12 +83,12 @@ func findLosses(ctx context.Context, a *app, v *aof.View, o aof.VerifyOptions) (
 			add([]aof.MissingRecords{m}) // beside a program, a reader would take the view for out of date
 			continue
 		} else if p != nil && away != nil {
-			l.unknown = needsBucket(m.File, away)
+			l.unsure, l.unknown = append(l.unsure, m.File), needsBucket(m.File, away)
 			continue
 		}
 		lost, err := unreadable(ctx, v, m)
 		if errors.Is(err, aof.ErrUnavailable) {
-			l.unknown, away = needsBucket(m.File, err), err
+			l.unsure, l.unknown, away = append(l.unsure, m.File), needsBucket(m.File, err), err
 		} else if err != nil {
 			return nil, err
 		}
@@ -170,7 +172,8 @@ func needsBucket(file string, why error) error {
 		what: fmt.Sprintf("%s is damaged, and it is not known whether the bucket has its records: %s", file, plain(why)),
 		do: "run the same command when the bucket answers. If no setting names it, set `cold`. " +
 			"Restart a running program after that, or if it started before the bucket was mounted. " +
-			"`aof mend BACKUP` replaces a pack on the disk without the bucket",
+			"`aof mend BACKUP` replaces a pack on the disk without the bucket. " +
+			"`aof mend --give-up --yes` without --at-most gives up the records that other files have lost",
 	}
 }
 

@@ -408,6 +408,9 @@ func TestMendFailsIfADamagedPackNeedsABucketThatIsAway(t *testing.T) {
 		for _, args := range []string{"mend", "mend --give-up", "mend --give-up --at-most 0"} {
 			r := c.run(append(strings.Fields(args), "--cold", cold)...)
 			c.wantFailure(r, exitDamage, "warm/", "not known whether the bucket has its records")
+			if strings.Contains(r.stdout, "no record is known to be missing") {
+				t.Errorf("%s with --cold %s reports that all is well", args, cold)
+			}
 		}
 	}
 	c.wantText(c.ok2("mend"), "no record is known to be missing")
