@@ -48,6 +48,7 @@ func (l *Log) forgetGone() {
 func (p *packs) rewrite(d Packed) {
 	e, body := p.edit(d.Pack), appendPacked(nil, d)
 	p.packBytes += len(body) - len(e.body)
-	e.body, e.lacks = body, len(d.Missing) > 0
+	e.body = body
+	e.setMissing(d.Missing)
 	p.noteLacking(d.Pack, e.lacks)
 }

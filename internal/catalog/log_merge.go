@@ -158,7 +158,8 @@ func (l *Log) unjoined(held []Segment, g *Segment) (why string) {
 }
 
 func (l *Log) applyMerged(seq uint64, d Merged) (forgotten []*stream) {
-	p := &pack{owner: l.packs.owner, sliced: d.Sliced != 0, rawBytes: d.Sliced, lacks: len(d.Missing) > 0, merged: &merged{oldest: math.MaxUint64}}
+	p := &pack{owner: l.packs.owner, sliced: d.Sliced != 0, rawBytes: d.Sliced, merged: &merged{oldest: math.MaxUint64}}
+	p.setMissing(d.Missing)
 	file := uint64(0)
 	var held []Segment
 	for _, id := range d.From {

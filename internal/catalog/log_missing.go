@@ -133,19 +133,41 @@ func (d *Packed) misses() (why string) {
 	return ""
 }
 
+// setMissing keeps a copy of the ranges that the pack's decision lists as missing.
+func (p *pack) setMissing(ranges []Range) {
+	if p.lacks, p.missing = len(ranges) > 0, nil; p.lacks {
+		kept := slices.Clone(ranges)
+		p.missing = &kept
+	}
+}
+
 // MissingIn returns the live records that a pack lacks: those still looked for, and those that were given up.
 func (l *Log) MissingIn(pack uint64) (open, givenUp []Range) {
 	p, ok := l.byID.get(pack)
 	if !ok || !p.lacks {
 		return nil, nil
 	}
-	var missing []Range
-	for _, m := range p.decision().Missing {
-		if first, live := l.begins(m.Ordinal); live && m.Last >= first {
-			missing = append(missing, Range{m.Ordinal, max(m.First, first), m.Last})
+	return split(l.liveParts(*p.missing), l.givenUp)
+}
+
+// liveParts returns the records of the ranges that are neither trimmed nor deleted.
+func (l *Log) liveParts(ranges []Range) (parts []Range) {
+	for _, r := range ranges {
+		if first, live := l.begins(r.Ordinal); live && r.Last >= first {
+			parts = append(parts, Range{r.Ordinal, max(r.First, first), r.Last})
 		}
 	}
-	return split(missing, l.givenUp)
+	return parts
+}
+
+// rangesOf returns those of some sorted ranges that belong to one stream.
+func rangesOf(ranges []Range, ordinal uint32) []Range {
+	from, _ := slices.BinarySearchFunc(ranges, Range{Ordinal: ordinal}, ByRange)
+	to := from
+	for to < len(ranges) && ranges[to].Ordinal == ordinal {
+		to++
+	}
+	return ranges[from:to]
 }
 
 // Readable returns the live records that a pack has.
@@ -173,7 +195,7 @@ func (p *packs) lacksAny(pack uint64) bool {
 // Lacks reports whether a pack lacks a record.
 func (p *packs) Lacks(pack uint64, ordinal uint32, seq uint64) bool {
 	e, ok := p.byID.get(pack)
-	return ok && e.lacks && Within(e.decision().Missing, Range{ordinal, seq, seq})
+	return ok && e.lacks && Within(*e.missing, Range{ordinal, seq, seq})
 }
 
 // Lacking reports whether any pack lacks records.
@@ -209,18 +231,7 @@ func (l *Log) checkGivenUp(d GivenUp) (why string) {
 }
 
 // pruneGivenUp removes deleted and trimmed records from givenUp.
-func (l *Log) pruneGivenUp() {
-	if len(l.givenUp) == 0 {
-		return
-	}
-	var kept []Range
-	for _, r := range l.givenUp {
-		if first, live := l.begins(r.Ordinal); live && r.Last >= first {
-			kept = append(kept, Range{r.Ordinal, max(r.First, first), r.Last})
-		}
-	}
-	l.givenUp = kept
-}
+func (l *Log) pruneGivenUp() { l.givenUp = l.liveParts(l.givenUp) }
 
 // regain removes from givenUp the records that a merged pack has again. If they are lost again, that is a new loss.
 func (l *Log) regain(d Merged) {
@@ -235,8 +246,8 @@ func (l *Log) regain(d Merged) {
 // split divides ranges into the parts outside by and the parts inside. by must be sorted.
 func split(ranges, by []Range) (outside, inside []Range) {
 	for _, m := range ranges {
-		for _, g := range by {
-			if g.Ordinal != m.Ordinal || g.Last < m.First || g.First > m.Last {
+		for _, g := range rangesOf(by, m.Ordinal) {
+			if g.Last < m.First || g.First > m.Last {
 				continue
 			}
 			if g.First > m.First {

@@ -39,8 +39,9 @@ type pack struct {
 	liveRecords  uint64
 	liveSegments int32 // no file has more streams
 	stage        stage
-	sliced       bool // the pack has several slices
-	lacks        bool // the pack lacks records
+	sliced       bool     // the pack has several slices
+	lacks        bool     // the pack lacks records
+	missing      *[]Range // decoded, because each stream asks for it; nil unless lacks
 	owner        *owner
 	claim        uint64  // 0 until the upload is decided
 	rawBytes     int64   // uncompressed length
@@ -175,7 +176,9 @@ func (p *pack) decision() Packed {
 
 // newPack returns the entry for the decision d, whose encoding is body. The segments are not counted yet.
 func newPack(body []byte, o *owner, d *Packed) *pack {
-	return &pack{body: body, owner: o, sliced: d.Sliced != 0, rawBytes: d.Sliced, lacks: len(d.Missing) > 0}
+	p := &pack{body: body, owner: o, sliced: d.Sliced != 0, rawBytes: d.Sliced}
+	p.setMissing(d.Missing)
+	return p
 }
 
 // holds updates newest and rawBytes for a segment of the pack, live or dead.

@@ -263,20 +263,20 @@ func (c *Catalog) MissingOf(ordinal uint32) (open, givenUp []Range) {
 	if !ok || s.deleted {
 		return nil, nil
 	}
-	open, givenUp = split(c.between(nil, s), c.givenUp)
+	missing := c.between(nil, s)
 	for _, pack := range c.lacking {
-		more, gone := c.MissingIn(pack)
-		others := func(r Range) bool { return r.Ordinal != ordinal }
-		open, givenUp = append(open, slices.DeleteFunc(more, others)...), append(givenUp, slices.DeleteFunc(gone, others)...)
+		if p, ok := c.byID.get(pack); ok && p.lacks {
+			missing = append(missing, c.liveParts(rangesOf(*p.missing, ordinal))...)
+		}
 	}
-	return Joined(open), Joined(givenUp)
+	return split(Joined(missing), c.givenUp)
 }
 
 // KeptFor returns the hot file that stays because a pack lacks records which may still be found in it, 0 for none.
 func (c *Catalog) KeptFor(missing Range) (file uint64) {
 	for _, pack := range c.lacking {
 		p, _ := c.byID.get(pack)
-		if f, there := c.cutInto(pack); there && Within(p.decision().Missing, missing) {
+		if f, there := c.cutInto(pack); there && p.lacks && Within(*p.missing, missing) {
 			return f.File
 		}
 	}
