@@ -193,7 +193,8 @@ func atMost(missing []aof.MissingRecords, most number) error {
 	if _, open := reportLacked(missing); most.set && open > most.value {
 		return &failure{
 			code: exitDamage, what: fmt.Sprintf("nothing was given up: %s missing, which is more than %d", isAre(open, "record"), most.value),
-			do: "`aof mend` lists them",
+			do: "`aof mend` lists them. The number includes records that undoing a single changed byte brings back: " +
+				"for a damaged object, try `aof hydrate STREAM` first",
 		}
 	}
 	return nil
