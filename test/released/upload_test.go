@@ -45,9 +45,12 @@ func TestUploadEveryUploadsWhatAReleaseHasLeftOnTheDisk(t *testing.T) {
 	}
 }
 
-// Without UploadEvery, opening a released store changes nothing, and its bucket keeps its rhythm.
+// Without UploadEvery, opening a store from before the journal tail changes nothing, and its bucket keeps its rhythm.
 func TestABucketOfAReleaseGetsNoTailByItself(t *testing.T) {
 	all, _ := filepath.Glob("testdata/*/*.json")
+	all = slices.DeleteFunc(all, func(path string) bool {
+		return !slices.Contains([]string{"9050520", "cf052ecd"}, filepath.Base(filepath.Dir(path)))
+	})
 	for _, path := range all {
 		path = strings.TrimSuffix(path, ".json")
 		t.Run(path, func(t *testing.T) {
