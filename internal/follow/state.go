@@ -253,6 +253,7 @@ func (s *stateFile) replace(text []byte) error {
 }
 
 func (s *stateFile) close() {
+	unlockFile(s.f)
 	s.f.Close()
 	_ = s.dir.Close()
 }

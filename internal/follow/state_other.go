@@ -7,6 +7,8 @@ import "os"
 // lockFile does nothing: on these systems an open file cannot be replaced.
 func lockFile(*os.File) error { return nil }
 
+func unlockFile(*os.File) {}
+
 // renameOpen renames f over the file old. These systems rename closed files only, so it opens f again.
 func renameOpen(in *os.Root, f, old *os.File, from, to string) (*os.File, error) {
 	old.Close()

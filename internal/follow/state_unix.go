@@ -17,6 +17,9 @@ func lockFile(f *os.File) error {
 	return nil
 }
 
+// unlockFile releases the lock at once. A child process that has just been forked would keep it after Close.
+func unlockFile(f *os.File) { _ = unix.Flock(int(f.Fd()), unix.LOCK_UN) }
+
 // renameOpen renames f over the file old, and closes old.
 func renameOpen(in *os.Root, f, old *os.File, from, to string) (*os.File, error) {
 	if err := in.Rename(from, to); err != nil {

@@ -41,6 +41,12 @@ func claim(dir *os.File, name string) (holder int) {
 	return claimant(dir, name)
 }
 
+// unclaim releases a name, for the same reason as unlock.
+func unclaim(dir *os.File, name string) {
+	all := claimRange(unix.F_UNLCK, name)
+	_ = withDescriptor(dir, func(fd int) error { return unix.FcntlFlock(uintptr(fd), setClaim, &all) })
+}
+
 // claimant is the process that has locked a name in its directory, other than through dir, 0 for none.
 func claimant(dir *os.File, name string) int {
 	at := claimRange(unix.F_WRLCK, name) // a write lock conflicts with every shared lock

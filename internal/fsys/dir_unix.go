@@ -54,10 +54,19 @@ func tryLock(f *os.File, exclusive bool) (held bool, err error) {
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return true, nil
 	}
+	if err == nil && !exclusive {
+		unlock(f)
+	}
 	if errors.Is(err, unix.ENOLCK) || errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.EOPNOTSUPP) {
 		err = fmt.Errorf("this file system offers no locks, as NFS without its lock daemon or Lustre without the option flock: %w", err)
 	}
 	return false, err
+}
+
+// unlock releases the lock of f. Closing f is not enough: a child process shares the open file, and with it the lock,
+// from its fork until its exec.
+func unlock(f *os.File) {
+	_ = withDescriptor(f, func(fd int) error { return unix.Flock(fd, unix.LOCK_UN) }) // closing f is the fallback
 }
 
 func diskFull(error) bool { return false }

@@ -67,6 +67,9 @@ func tryLock(f *os.File, exclusive bool) (held bool, err error) {
 	return false, lockErr
 }
 
+// unlock does nothing: child processes do not inherit the handle, so closing the file releases its lock.
+func unlock(*os.File) {}
+
 func diskFull(err error) bool {
 	return errors.Is(err, windows.ERROR_DISK_FULL) || errors.Is(err, windows.ERROR_HANDLE_DISK_FULL)
 }

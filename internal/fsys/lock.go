@@ -49,8 +49,10 @@ func (h *heldLock) same(path string) bool {
 
 // Close implements Held.
 func (h *heldLock) Close() error {
+	unclaim(h.dir, path.Base(h.name))
 	err := h.dir.Close()
 	if h.osFile != nil {
+		unlock(h.f)
 		err = errors.Join(h.osFile.Close(), err)
 	}
 	return err

@@ -142,3 +142,29 @@ func TestANoteThatCannotBeReadIsEmpty(t *testing.T) {
 		t.Errorf("%q", note)
 	}
 }
+
+// From its fork until its exec, a child process has a duplicate of every descriptor.
+func TestAClosedLockIsFreeWhileAForkedChildHasItsDescriptors(t *testing.T) {
+	fsy, err := Dir(t.TempDir(), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fsy.Close()
+	held, err := fsy.Lock("LOCK", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range []*os.File{held.(*heldLock).f, held.(*heldLock).dir} {
+		duplicate, err := unix.Dup(int(f.Fd()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer unix.Close(duplicate)
+	}
+	if err := held.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if locked, _, err := fsy.Locked("LOCK"); locked || err != nil {
+		t.Errorf("locked after Close: %t, %v", locked, err)
+	}
+}
