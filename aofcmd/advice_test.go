@@ -13,6 +13,7 @@ import (
 
 // What a user is told to do depends on what the damage took with it.
 func TestTheAdviceAfterDamageFitsTheDamage(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct {
 		name string
 		harm func(c *cli, sealed, open hotFile)
@@ -66,6 +67,7 @@ func TestTheAdviceAfterDamageFitsTheDamage(t *testing.T) {
 // A stream that nothing is wrong with as far as anybody knows does not pass where
 // its end is not known: that would be a promise.
 func TestAStreamWhoseEndIsNotKnownDoesNotVerify(t *testing.T) {
+	t.Parallel()
 	c := layered(t)
 	c.flip(c.takeApart(aof.FileOpen).path, 100)
 	r := c.run("verify", "other", "--json")
@@ -77,6 +79,7 @@ func TestAStreamWhoseEndIsNotKnownDoesNotVerify(t *testing.T) {
 
 // Why a store takes no appends is said once, and not in two wordings.
 func TestWhyAStoreIsReadOnlyIsSaidOnce(t *testing.T) {
+	t.Parallel()
 	c := layered(t)
 	open := c.takeApart(aof.FileOpen)
 	c.flip(open.path, 100)
@@ -103,6 +106,7 @@ func TestWhyAStoreIsReadOnlyIsSaidOnce(t *testing.T) {
 }
 
 func TestDamageHidesRecordsOnlyWhereItIsNotKnownWhoseItWas(t *testing.T) {
+	t.Parallel()
 	readOnly := errors.New("why")
 	ours, nobodys := aof.Damage{Stream: "s", First: 1, Last: 2}, aof.Damage{File: "f"}
 	for _, row := range []struct {
@@ -123,6 +127,7 @@ func TestDamageHidesRecordsOnlyWhereItIsNotKnownWhoseItWas(t *testing.T) {
 
 // Nobody is sent to a backup for what the store can mend itself, nor to a copy that is damaged too.
 func TestTheAdviceNamesTheCopyThatIsWhole(t *testing.T) {
+	t.Parallel()
 	packs := []aof.PackInfo{{Path: "warm/1", Key: "packs/1", Local: true, Runs: []aof.RunInfo{{Stream: "s"}}}}
 	for _, row := range []struct {
 		files     []string

@@ -45,6 +45,7 @@ type app struct {
 	archive  bool   // what it prints is not a report, but what was asked for
 	limits   bool   // it trims by the limits that the command line names, also where a program has the store open
 	clock    clock
+	env      environment
 	looked   bool // the store has been looked into, and what is to be said of it was said
 
 	// Of a verb that opens a store.
@@ -161,7 +162,7 @@ func (a *app) rootCommand() *cobra.Command {
 			return usagef("`aof --help` lists the verbs, `aof demo` shows what it is for", "no verb was given")
 		},
 	}
-	dir := cmp.Or(a.dir, os.Getenv("AOF_DIR"), defaultDir)
+	dir := cmp.Or(a.dir, a.env.get("AOF_DIR"), defaultDir)
 	root.PersistentFlags().StringVar(&a.dir, "dir", dir, "the directory of the store; AOF_DIR changes the default")
 	root.PersistentFlags().StringVar(&a.serverURL, "server", "", "the `URL` of an aof serve that has the store, instead of a directory; AOF_SERVER changes the default")
 	root.PersistentFlags().StringVar(&a.tokenFile, "token-file", "", "the `FILE` with the token for --server; without it, that is in AOF_TOKEN")
@@ -334,7 +335,7 @@ func (a *app) withOwn(ctx context.Context, create bool, use func(*aof.Store) err
 // be misspelt.
 func (a *app) noteNew() {
 	switch {
-	case a.log != nil || a.dir == os.Getenv("AOF_DIR"):
+	case a.log != nil || a.dir == a.env.get("AOF_DIR"):
 	case a.dir == defaultDir:
 		a.note("made a new store in %s. For another place, use --dir or AOF_DIR, and for a server --server or AOF_SERVER", absolutePath(a.dir))
 	default:

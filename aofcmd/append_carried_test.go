@@ -38,6 +38,7 @@ func buildCarrier(t *testing.T) string {
 
 // The commands of that commit work with this server, and these commands with its server.
 func TestCommandsAndServersOfTwoVersions(t *testing.T) {
+	t.Parallel()
 	newCLI(t)
 	earlier := buildCarrier(t)
 	for name, programs := range map[string][2]string{"its command": {earlier, ""}, "its server": {"", earlier}} {

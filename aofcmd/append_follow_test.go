@@ -115,6 +115,7 @@ func (s *followedLog) must(err error) {
 
 // Each line is there once, whatever is in it. Without its state file, all of the file is sent again.
 func TestAFollowedFileGoesOnBehindWhatIsThere(t *testing.T) {
+	t.Parallel()
 	s := newFollowedLog(t)
 	s.write("1", "", "3 "+strings.Repeat("x", 200_000), "4 \x00\xff")
 	s.again(func() {})
@@ -135,6 +136,7 @@ func TestAFollowedFileGoesOnBehindWhatIsThere(t *testing.T) {
 
 // Where the settings allow no batch of the usual size, smaller ones are sent.
 func TestAFollowedFileWithSmallBatches(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	text := lines(5000)
 	s := c.ofLog(c.file("web.log", text), "--hot-file-size", "64KiB")
@@ -146,6 +148,7 @@ func TestAFollowedFileWithSmallBatches(t *testing.T) {
 
 // Two that send the same lines would send them twice.
 func TestASecondFollowerIsRefused(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	log := c.file("web.log", "1\n")
 	first := c.ofLog(log)
@@ -156,6 +159,7 @@ func TestASecondFollowerIsRefused(t *testing.T) {
 
 // What was forgotten does not come back while the file still has it.
 func TestAFollowedFileBringsNothingBack(t *testing.T) {
+	t.Parallel()
 	s := newFollowedLog(t)
 	s.write("a secret", "another one")
 	s.again(s.forget)
@@ -167,6 +171,7 @@ func TestAFollowedFileBringsNothingBack(t *testing.T) {
 
 // What an older copy of the store lacks is sent again.
 func TestAFollowedFileFillsUpAnOlderCopy(t *testing.T) {
+	t.Parallel()
 	s := newFollowedLog(t)
 	s.write("1", "2")
 	older := filepath.Join(t.TempDir(), "older")
@@ -184,6 +189,7 @@ func TestAFollowedFileFillsUpAnOlderCopy(t *testing.T) {
 
 // Lines wait while a server is away, also where the file is rotated meanwhile.
 func TestAFollowedFileWaitsForAServer(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	c := newCLI(t)
 	server := c.serve()
@@ -210,6 +216,7 @@ func TestAFollowedFileWaitsForAServer(t *testing.T) {
 
 // A line that no record can hold does not keep the others.
 func TestAFollowedFileWithALineThatIsTooLong(t *testing.T) {
+	t.Parallel()
 	s := newFollowedLog(t, "--max-record", "1KiB")
 	s.only("1\n2\n3 " + strings.Repeat("x", 2000) + "\n4\n")
 	s.want = []string{"1", "2", "4"}
@@ -219,6 +226,7 @@ func TestAFollowedFileWithALineThatIsTooLong(t *testing.T) {
 
 // A time does not spread to other lines.
 func TestEventTimesOfLines(t *testing.T) {
+	t.Parallel()
 	const log = "2026-12-22T10:00:00Z a\n\tat main\nI1222 10:00:01 b\n  2026-12-22T10:00:00Z c\n"
 	for name, sent := range map[string]func(c *cli){
 		"followed": func(c *cli) { c.sends(c.ofLog(c.file("web.log", log))) },
@@ -237,6 +245,7 @@ func TestEventTimesOfLines(t *testing.T) {
 }
 
 func TestFollowingAFileIsRefused(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	log := c.file("web.log", "1\n")
 	other := c.file("state", `{"stream":"other"}`)
@@ -279,7 +288,8 @@ func (s *stepped) Write(b []byte) (int, error) {
 
 func (c *cli) ofLog(log string, flags ...string) *stepped {
 	c.t.Helper()
-	s := &stepped{app: &app{dir: c.dir}, log: log}
+	env := func(name string) string { return getenv(c.t, name) }
+	s := &stepped{app: &app{dir: c.dir, env: env}, log: log}
 	s.app.err = s
 	cmd := s.app.appendCommand()
 	c.must(cmd.ParseFlags(flags))

@@ -8,6 +8,7 @@ import (
 )
 
 func TestAppendFinishesTheCutsThatItInherits(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	lines := strings.Repeat(strings.Repeat("and so on ", 100)+"\n", 8000)
 	c.pipe(lines, "append", "s", "--hot-file-size", "1MiB", "--hot-only")

@@ -23,6 +23,7 @@ import (
 
 // What cat prints in one format, append takes in the same: any bytes come through, and with JSON the times as well.
 func TestAppendTakesWhatCatPrints(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	entries := []aof.Entry{
 		{Data: []byte("text"), EventTime: time.Date(2030, 1, 2, 3, 4, 5, 6, time.UTC)}, // in the future
@@ -74,6 +75,7 @@ func TestAppendTakesWhatCatPrints(t *testing.T) {
 }
 
 func TestAppendOfJSONEndsWhereALineIsNoRecord(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	r := c.pipe("\xef\xbb\xbf{\"data\":\"a\"}\r\n\n{\"data\":\"b\",\"more\":1}\n", "append", "s", "--format", "json")
 	c.wantFailure(r, exitDamage, "stdin: line 3 is no record as", `a field "more"`, "mend that line, then go on with", "1 record is durable in stream s (seq 1)", "`aof append s --format json --skip 1`")
@@ -90,6 +92,7 @@ func TestAppendOfJSONEndsWhereALineIsNoRecord(t *testing.T) {
 
 // The command that is named after a part was taken appends the rest, whatever the first one looked like.
 func TestTheNamedCommandAppendsTheRest(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	file := c.file("it's a file", "3\n"+strings.Repeat("x", 2<<10)+"\n5\n")
 	first := c.pipe("1\n2\n", "append", "--max-record", "1KiB", "--expect-next", "1", "--", "-odd", "-", file)
@@ -102,6 +105,7 @@ func TestTheNamedCommandAppendsTheRest(t *testing.T) {
 }
 
 func TestSkipBeyondTheInputAppendsNothing(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.ok("append", "other")
 	for _, format := range [][]string{nil, {"--format", "json"}} {
@@ -122,6 +126,7 @@ func TestSkipBeyondTheInputAppendsNothing(t *testing.T) {
 // An append beside a program goes on when that has been started again, as it does with a server: with each flag, and
 // what it reports in the end is about all of its input.
 func TestAppendingOutlivesTheProgramBesideIt(t *testing.T) {
+	t.Parallel()
 	plain := func(text string) string { return text }
 	for flags, line := range map[string]func(string) string{
 		"": plain, "--skip 2 --expect-next 1 --json": plain, "--format json --skip 2": func(text string) string { return `{"data":"` + text + `"}` },
@@ -174,6 +179,7 @@ func TestAppendingOutlivesTheProgramBesideIt(t *testing.T) {
 // What is wrong in an input is found by the line of the file, also behind blank lines, and where only the rest of the
 // file was sent again.
 func TestAWrongLineIsNamedAsTheFileHasIt(t *testing.T) {
+	t.Parallel()
 	for flags, row := range map[string]struct{ first, then, want string }{
 		"--format json":        {`{"data":"1"}` + "\n\n\n", `{"data":"2"}` + "\n" + `{"data":3}` + "\n", "stdin: line 5 is no record"},
 		"--max-record 1KiB":    {"1\n", "2\n" + strings.Repeat("3", 2<<10) + "\n", "stdin: line 3 is over the limit"},
@@ -207,6 +213,7 @@ func TestAWrongLineIsNamedAsTheFileHasIt(t *testing.T) {
 // Of an input that breaks off, the records that arrived are appended, but of a batch of a file that is followed none:
 // it is sent again as a whole.
 func TestAFollowersBatchThatBreaksOffAppendsNothing(t *testing.T) {
+	t.Parallel()
 	for flag, want := range map[string]aof.Seq{"": 4, "--follow": 2} {
 		f := newFar(t, nil)
 		var out, errs bytes.Buffer
@@ -230,6 +237,7 @@ func near(st *aof.Stream) *nearTarget { return &nearTarget{app: &app{}, stream: 
 
 // A batch that is too large is not appended in two: its follower would not know the first one again.
 func TestAFollowersBatchIsNeverHalved(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.writing(&aof.Options{HotFileSize: aof.MinHotFileSize}, func(st *aof.Stream) {
 		records := make([]aof.Entry, aof.MinHotFileSize)
@@ -259,6 +267,7 @@ func (c *cli) begun() *running {
 
 // What comes in place of the program may refuse the rest. The first records are durable all the same.
 func TestAnAppendThatCannotGoOnSaysHowFarItCame(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve()
 	writer := s.away().begun()
@@ -287,6 +296,7 @@ func TestAnAppendThatCannotGoOnSaysHowFarItCame(t *testing.T) {
 // Of a store that was put back from an older copy, an append notices that it lacks a part of what the append had made
 // durable.
 func TestAnAppendNoticesAStoreFromAnOlderCopy(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve("--listen", "none")
 	writer := c.begun()
@@ -318,6 +328,7 @@ func TestAnAppendNoticesAStoreFromAnOlderCopy(t *testing.T) {
 
 // An append whose input has ended needs no program to do the rest: where none comes back, the store is free.
 func TestAnAppendDoesTheRestWhereNoProgramComesBack(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve("--listen", "none")
 	writer := c.start("append", "orders", "--expect-next", "1", "--lock-wait", "0")
@@ -346,6 +357,7 @@ func TestAnAppendDoesTheRestWhereNoProgramComesBack(t *testing.T) {
 
 // The command that is named counts the records of this input, and not those that others appended in between.
 func TestTheNamedCommandLeavesOutNothingThatOthersAppended(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.writing(nil, func(st *aof.Stream) {
 		ap := &appender{to: near(st), progress: &progress{}, in: "stdin", args: []string{"append", "orders"}}
@@ -373,6 +385,7 @@ func TestTheNamedCommandLeavesOutNothingThatOthersAppended(t *testing.T) {
 // A time is that of the clocks where it is typed, also where another program runs the verb, and what may surprise is
 // said once.
 func TestTimesAreThoseOfTheClocksWhereTheyAreTyped(t *testing.T) {
+	t.Parallel()
 	first := time.Date(2026, 10, 25, 0, 30, 0, 0, time.UTC) // 02:30 in Berlin, and an hour later once more
 	c := stored(t, first.Add(-time.Minute), first, first.Add(time.Hour), first.Add(time.Hour+time.Minute))
 	c.serve("--listen", "none")
@@ -387,6 +400,7 @@ func TestTimesAreThoseOfTheClocksWhereTheyAreTyped(t *testing.T) {
 }
 
 func TestTheRestIsCountedFromTheBeginningOfTheInput(t *testing.T) {
+	t.Parallel()
 	ap := &appender{args: []string{"append", "s", "--skip=5", "a b"}, skips: 5}
 	if got, want := ap.again(2), "`aof append s 'a b' --skip 7`"; got != want {
 		t.Errorf("%s, want %s", got, want)
@@ -396,6 +410,7 @@ func TestTheRestIsCountedFromTheBeginningOfTheInput(t *testing.T) {
 // An input that was only compared with what is there goes on where it was expected to, and not behind what is there: it
 // would be appended twice.
 func TestAnInputThatIsComparedGoesOnWhereItWasExpected(t *testing.T) {
+	t.Parallel()
 	stream, err := aoftest.Memory(t, nil).CreateStream(t.Context(), "orders", nil)
 	if err == nil {
 		_, err = stream.Append(t.Context(), []byte("1"), []byte("2"))
@@ -412,6 +427,7 @@ func TestAnInputThatIsComparedGoesOnWhereItWasExpected(t *testing.T) {
 
 // A batch of more lines than any follower sends is refused while it is cut, although the store could take them.
 func TestAFollowersBatchHasALargestNumberOfRecords(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	for lines, want := range map[int]int{follow.BatchLines: exitDone, follow.BatchLines + 1: exitUsage} {
 		if r := f.raw("append:orders", strings.Repeat("\n", lines), "append orders --follow"); r.code != want || (want == exitUsage) != strings.Contains(r.stderr, "this is too much for one batch") {
@@ -422,6 +438,7 @@ func TestAFollowersBatchHasALargestNumberOfRecords(t *testing.T) {
 
 // A full store tells a caller how far it came, and of no stream that the caller may not see.
 func TestAFullStoreNamesNoStreamToAStranger(t *testing.T) {
+	t.Parallel()
 	for _, may := range []bool{true, false} {
 		var said strings.Builder
 		a := &app{err: &said, caller: &aofhttp.Caller{May: func(aofhttp.Right, string) bool { return may }}}

@@ -108,6 +108,7 @@ func (g *waitGate) waiting(one, two *served, input string, args ...string) (end 
 }
 
 func TestAnAppendThatWaitsForTheBucketAsksTheNextLeader(t *testing.T) {
+	t.Parallel()
 	for name, row := range map[string]struct {
 		answered, killed bool
 		early            bool   // the wait goes on while no machine leads
@@ -149,6 +150,7 @@ func TestAnAppendThatWaitsForTheBucketAsksTheNextLeader(t *testing.T) {
 
 // The lease outlasts the test, so the other machine does not lead.
 func TestAWaitThatFindsNoLeaderWarnsOfATakeover(t *testing.T) {
+	t.Parallel()
 	for input, args := range map[string][]string{
 		"2\n": {"append", "s", "--lock-wait", "0"},
 		`{"append":[{"stream":"s","records":[{"data":"2"}]}]}`: {"commit", "-"},
@@ -167,6 +169,7 @@ func TestAWaitThatFindsNoLeaderWarnsOfATakeover(t *testing.T) {
 // The pair is behind a balancer, so its address never changes. After a crash, the other writer's record gets seq 2, and
 // the second batch would get the seq that it expects.
 func TestAnAppendToAPairGoesOnOnlyBehindItsOwnRecords(t *testing.T) {
+	t.Parallel()
 	for name, row := range map[string]struct {
 		lease    string
 		leave    func(*served)
@@ -220,6 +223,7 @@ func TestAnAppendToAPairGoesOnOnlyBehindItsOwnRecords(t *testing.T) {
 }
 
 func TestAServerThatIsStoppedRightAfterTheWaitCausesNoSecondAppend(t *testing.T) {
+	t.Parallel()
 	s := newCLI(t).serve("--cold", fileURL(t.TempDir()), "--guests")
 	var waited atomic.Bool
 	c := &cli{t: t, server: addressOf(t, func(w http.ResponseWriter, r *http.Request) {

@@ -37,6 +37,7 @@ func (c *cli) file(name, text string) string {
 }
 
 func TestAppendTakesARecordPerLine(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	got := normalise(c.dir, c.okPipe("one\ntwo\n\nthree", "append", "orders"))
 	if want := "orders: 4 records are durable, seq 1 to 4, 11 B, N s\n"; got != want {
@@ -52,6 +53,7 @@ func TestAppendTakesARecordPerLine(t *testing.T) {
 }
 
 func TestAppendCutsAtTheDelimiterThatIsAskedFor(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct {
 		name    string
 		args    []string
@@ -78,6 +80,7 @@ func TestAppendCutsAtTheDelimiterThatIsAskedFor(t *testing.T) {
 }
 
 func TestAppendReportsAsJSON(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	r := decode[wire.Appended](t, c.okPipe("one\ntwo\n", "append", "two words", "--json"))
 	if r.Seconds <= 0 {
@@ -93,6 +96,7 @@ func TestAppendReportsAsJSON(t *testing.T) {
 }
 
 func TestAppendOfNothingCreatesTheStream(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	if got := c.ok("append", "orders"); got != "orders: nothing to append\n" {
 		t.Errorf("got %q", got)
@@ -103,6 +107,7 @@ func TestAppendOfNothingCreatesTheStream(t *testing.T) {
 }
 
 func TestAppendTakesFilesInOrder(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	a, b := c.file("a", "a1\na2"), c.file("b", "b1\n")
 	c.okPipe("in\n", "append", "s", b, a, "-", b)
@@ -112,6 +117,7 @@ func TestAppendTakesFilesInOrder(t *testing.T) {
 }
 
 func TestAppendChangesNothingWhenAFileIsMissing(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	missing := filepath.Join(t.TempDir(), "missing")
 	c.fails(exitNotFound, []string{missing, "look at the name"}, "append", "s", c.file("a", "a\n"), missing)
@@ -122,6 +128,7 @@ func TestAppendChangesNothingWhenAFileIsMissing(t *testing.T) {
 }
 
 func TestAppendOfMuchKeepsEverythingInOrder(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	text := lines(100_000)
 	r := decode[wire.Appended](t, c.okPipe(text, "append", "s", "--json"))
@@ -134,6 +141,7 @@ func TestAppendOfMuchKeepsEverythingInOrder(t *testing.T) {
 }
 
 func TestAppendTakesAMillionEmptyRecords(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	r := decode[wire.Appended](t, c.okPipe(strings.Repeat("\n", 1_000_000), "append", "s", "--json"))
 	if r.Records != 1_000_000 || r.Bytes != 0 {
@@ -145,6 +153,7 @@ func TestAppendTakesAMillionEmptyRecords(t *testing.T) {
 }
 
 func TestARecordOverTheLimitLosesNothingBeforeIt(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	limit := strings.Repeat("x", aof.DefaultMaxRecord)
 	c.okPipe(limit+"\n", "append", "limit")
@@ -168,6 +177,7 @@ func TestARecordOverTheLimitLosesNothingBeforeIt(t *testing.T) {
 
 // What it says is durable after Ctrl-C is exactly what is there.
 func TestAnInterruptedAppendSaysHowFarItCame(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		c := newCLI(t)
@@ -188,6 +198,7 @@ func TestAnInterruptedAppendSaysHowFarItCame(t *testing.T) {
 }
 
 func TestAppendInterruptedBeforeAnyInputHasNothingToTell(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	c := newCLI(t)
 	c.okPipe("old\n", "append", "s")
@@ -216,6 +227,7 @@ func numberIn(t *testing.T, pattern, text string) int {
 
 // Each record is durable as soon as it was there to read, not only at the end.
 func TestAppendDoesNotWaitForMoreInput(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	p := c.start("append", "s")
 	if _, err := p.stdin.Write([]byte("one\ntwo\nunfinished")); err != nil {
@@ -242,6 +254,7 @@ func TestAppendDoesNotWaitForMoreInput(t *testing.T) {
 
 // Windows programs write UTF-16 and byte-order marks. Nothing is changed, and whoever appends such a file is told.
 func TestTextThatIsNotWhatItSeemsIsAppendedWithANote(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct{ text, note string }{
 		{"\xff\xfea\x00\n\x00b\x00\n\x00", "`iconv -f UTF-16 -t UTF-8`"},
 		{"\xfe\xff\x00a\x00\n", "`iconv -f UTF-16 -t UTF-8`"},
@@ -267,6 +280,7 @@ func TestTextThatIsNotWhatItSeemsIsAppendedWithANote(t *testing.T) {
 
 // An append that fails before its first record leaves alone what others have appended to the stream meanwhile.
 func TestAnAppendThatFailsLeavesTheRecordsOfOthers(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	store, err := aof.Open(t.Context(), dir, nil)
 	if err != nil {

@@ -66,6 +66,7 @@ func (n *night) isServed(want string) {
 
 // The script that makes a backup each night says nothing when it succeeds. The backup has the tokens, and old ones go.
 func TestTheScriptForEveryNightMakesABackup(t *testing.T) {
+	t.Parallel()
 	n := newNight(t)
 	n.begins()
 	n.runs()
@@ -74,6 +75,7 @@ func TestTheScriptForEveryNightMakesABackup(t *testing.T) {
 
 // Damage is told, and the backup has all the rest. Older ones stay, which may have what was damaged.
 func TestTheScriptForEveryNightTellsOfDamage(t *testing.T) {
+	t.Parallel()
 	n := newNight(t)
 	n.begins()
 	n.harm("two")
@@ -84,6 +86,7 @@ func TestTheScriptForEveryNightTellsOfDamage(t *testing.T) {
 
 // On a full disk there is no new backup, until it has room and the script runs again.
 func TestTheScriptForEveryNightOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	n := newNight(t)
 	disk := newCLI(t)
 	disk.mount("none", "tmpfs", 0, "size=16m")
@@ -101,6 +104,7 @@ func TestTheScriptForEveryNightOnAFullDisk(t *testing.T) {
 
 // An archive has the tokens too, and they belong to whom they belonged.
 func TestAnArchiveHasTheTokens(t *testing.T) {
+	t.Parallel()
 	n := newNight(t)
 	archive := filepath.Join(t.TempDir(), "store.tar")
 	n.must(os.WriteFile(archive, []byte(n.run("backup", "-").stdout), 0o600))
@@ -114,6 +118,7 @@ func TestAnArchiveHasTheTokens(t *testing.T) {
 
 // Tokens that somebody has put where the backup is to be stay.
 func TestABackupKeepsTokensThatAreThere(t *testing.T) {
+	t.Parallel()
 	n := newNight(t)
 	n.must(os.WriteFile(filepath.Join(n.to, "tokens.toml"), []byte("# nobody\n"), 0o600))
 	n.ok("backup", n.to)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestBackupCopiesAStore(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	if r := c.pipe("one\ntwo\n", "append", "orders"); r.code != 0 {
 		t.Fatalf("%+v", r)
@@ -55,6 +56,7 @@ func TestBackupCopiesAStore(t *testing.T) {
 
 // Who may need the backup after a mistake learns that the original can still take records from it.
 func TestABackupSaysWhatItOwesToTheBucket(t *testing.T) {
+	t.Parallel()
 	c, _ := frozen(t)
 	const owed = "only as long as the original's bucket keeps those objects, which ends with the next merge, trim or deletion"
 	c.wantText(c.ok("backup", filepath.Join(t.TempDir(), "b")), " in the bucket only and not copied", owed, "use `aof backup --all`")
@@ -66,6 +68,7 @@ func TestABackupSaysWhatItOwesToTheBucket(t *testing.T) {
 
 // Where a backup did not come to its end nothing is damaged, and no other backup is needed.
 func TestAnInterruptedBackupIsToBeRunAgain(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("one\n", "append", "orders")
 	b := &cli{t: t, dir: filepath.Join(t.TempDir(), "b")}
@@ -84,6 +87,7 @@ func TestAnInterruptedBackupIsToBeRunAgain(t *testing.T) {
 
 // An archive of a backup that was cut short in its last file, which names the files of the journal, is no damaged store.
 func TestAnArchiveThatWasCutShort(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("one\n", "append", "orders")
 	b := &cli{t: t, dir: filepath.Join(t.TempDir(), "b")}
@@ -102,6 +106,7 @@ func TestAnArchiveThatWasCutShort(t *testing.T) {
 
 // The journal may lie on another disk, but not behind a link.
 func TestALinkInsideAStore(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("one\n", "append", "orders")
 	journal, elsewhere := filepath.Join(c.dir, "journal"), filepath.Join(t.TempDir(), "journal")

@@ -12,6 +12,7 @@ import (
 )
 
 func TestBenchMeasuresEveryRowAndLeavesNothing(t *testing.T) {
+	t.Parallel()
 	c := &cli{t: t, dir: t.TempDir()}
 	report := decode[benchReport](t, c.ok("bench", "--seconds", "0.2", "--size", "100", "--json"))
 	var rows []string
@@ -35,6 +36,7 @@ func TestBenchMeasuresEveryRowAndLeavesNothing(t *testing.T) {
 // The directory of the store need not be there, and a store that is there is not
 // touched.
 func TestBenchGoesWhereTheStoreIsOrWillBe(t *testing.T) {
+	t.Parallel()
 	absent := &cli{t: t, dir: filepath.Join(t.TempDir(), "deep", "store")}
 	text := absent.ok("bench", "--seconds", "0.01")
 	if above := filepath.Dir(filepath.Dir(absent.dir)); !strings.HasPrefix(text, "records of 1KiB in "+above+", ") || !strings.Contains(text, "\nThe disk: ") {
@@ -60,6 +62,7 @@ func TestBenchGoesWhereTheStoreIsOrWillBe(t *testing.T) {
 }
 
 func TestAnInterruptedBenchRemovesItsDirectory(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	for _, row := range []struct{ seconds, reached string }{
 		{"3600", "raw"},
@@ -82,6 +85,7 @@ func TestAnInterruptedBenchRemovesItsDirectory(t *testing.T) {
 }
 
 func TestBenchRefusesWhatCannotBeMeasured(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for _, row := range []struct {
 		code int
@@ -105,6 +109,7 @@ func TestBenchRefusesWhatCannotBeMeasured(t *testing.T) {
 }
 
 func TestTheVerdictSaysWhatLimitsAndWhetherToBelieve(t *testing.T) {
+	t.Parallel()
 	rows := func(raw, rawMS, largeBytes, one, many, manyBytes, perSync float64) []benchRow {
 		return []benchRow{
 			{Name: "raw", Writers: 1, Ops: 9, Rate: raw, P50: rawMS},
@@ -149,6 +154,7 @@ func TestTheVerdictSaysWhatLimitsAndWhetherToBelieve(t *testing.T) {
 }
 
 func TestLatenciesAreKeptToASixteenth(t *testing.T) {
+	t.Parallel()
 	for d := time.Nanosecond; d < 1000*time.Hour; d = d*5/4 + 1 {
 		var l latencies
 		l.addMany(d, 10)

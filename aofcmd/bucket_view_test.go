@@ -57,6 +57,7 @@ func (o *bucketOwner) packs() []string {
 }
 
 func TestVerbsThatReadABucket(t *testing.T) {
+	t.Parallel()
 	o := newBucketOwner(t)
 	first := o.add("orders", "one")
 	o.add("other", "two")
@@ -90,6 +91,7 @@ func TestVerbsThatReadABucket(t *testing.T) {
 }
 
 func TestBucketFlagIsRefused(t *testing.T) {
+	t.Parallel()
 	c, empty := newCLI(t), fileURL(t.TempDir())
 	for command, want := range map[string]string{
 		"append orders":                  "aof append does not work with --bucket",
@@ -110,6 +112,7 @@ func TestBucketFlagIsRefused(t *testing.T) {
 }
 
 func TestAServerReadsNoBucketForItsCallers(t *testing.T) {
+	t.Parallel()
 	var out bytes.Buffer
 	a := &app{out: &out, err: &out, open: aoftest.Memory(t, nil)}
 	code := a.execute(t.Context(), []string{"ls", "--bucket", fileURL(t.TempDir())})
@@ -121,6 +124,7 @@ func TestAServerReadsNoBucketForItsCallers(t *testing.T) {
 // The command waits for its full pipe while each object that it knows of is replaced. It reads by a prefix, because a
 // reader of one stream would fetch all of so small a bucket ahead.
 func TestCatOfABucketGoesOnWhileEverythingIsMergedThreeTimes(t *testing.T) {
+	t.Parallel()
 	const packs = 16
 	o := newBucketOwner(t)
 	record := func(n int) string { return fmt.Sprint(n, strings.Repeat(".", 150_000)) }

@@ -4,6 +4,7 @@ import "testing"
 
 // The colours are made where the terminal is, so a search that a server runs has them too.
 func TestCatHasColoursOnlyOnATerminalThatWantsThem(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("ERROR \x1bpay\n", "append", "web")
 	away := c.serve().away()

@@ -32,6 +32,7 @@ func (c *cli) seenOf(stream string, flags ...string) (records, cursor string) {
 }
 
 func TestCatGoesOnBehindEveryCursor(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	r := c.run("cat", "orders", "--cursor", "--format", "json")
 	lines := strings.Split(strings.TrimSpace(r.stdout), "\n")
@@ -57,6 +58,7 @@ func TestCatGoesOnBehindEveryCursor(t *testing.T) {
 
 // Whoever keeps the cursor sees each record once, whatever comes and goes in between.
 func TestCatWithACursorShowsEachRecordOnce(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.ok("append", "orders")
 	_, cursor := c.seen()
@@ -91,6 +93,7 @@ func TestCatWithACursorShowsEachRecordOnce(t *testing.T) {
 }
 
 func TestTheCursorIsBehindWhatWasPrinted(t *testing.T) {
+	t.Parallel()
 	c := stored(t, day(1), day(2), day(3), day(4))
 	got, cursor := c.seen("--until", "2020-01-03T00:00:00Z")
 	if got != "1 2" {
@@ -110,6 +113,7 @@ func TestTheCursorIsBehindWhatWasPrinted(t *testing.T) {
 }
 
 func TestAnInterruptedCatTellsTheCursor(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	c := ten(t)
 	_, cursor := c.seen("--to", "4")
@@ -155,6 +159,7 @@ func (c *cli) crash(line string) {
 }
 
 func TestACursorOfOtherRecordsIsRefused(t *testing.T) {
+	t.Parallel()
 	c, other := ten(t), ten(t)
 	copied := &cli{t: t, dir: filepath.Join(t.TempDir(), "copy")}
 	if err := os.CopyFS(copied.dir, os.DirFS(c.dir)); err != nil {
@@ -176,6 +181,7 @@ func TestACursorOfOtherRecordsIsRefused(t *testing.T) {
 }
 
 func TestACursorBeforeTrimmedRecordsSaysWhatWasMissed(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	_, cursor := c.seen("--to", "3")
 	c.ok("trim", "orders", "--before", "7")
@@ -189,6 +195,7 @@ func TestACursorBeforeTrimmedRecordsSaysWhatWasMissed(t *testing.T) {
 }
 
 func TestACursorThatIsCutOrForgedIsRefused(t *testing.T) {
+	t.Parallel()
 	whole := aof.Cursor{Stream: 0x3e1f5a9c07d2b846, Epoch: 1, Seq: 100}.String()
 	var f cursorFlag
 	if err := f.Set(whole); err != nil || f.String() != whole || !f.set {

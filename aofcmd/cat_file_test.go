@@ -36,6 +36,7 @@ func (c *cli) alone(path string, args ...string) result {
 
 // Packs and hot files, each read alone, hold together what the store prints.
 func TestEveryFileOfAStoreIsReadAlone(t *testing.T) {
+	t.Parallel()
 	c := warmed(t)
 	c.hold() // the files are read beside a running program
 	report := decode[segmentsReport](t, c.ok2("segments", "--json"))
@@ -73,6 +74,7 @@ func TestEveryFileOfAStoreIsReadAlone(t *testing.T) {
 
 // An object that was fetched from the bucket is the pack.
 func TestAnObjectIsReadAlone(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	bucket := filepath.Join(t.TempDir(), "bucket")
 	c.okPipe(lines(3000), "append", "orders", "--hot-file-size", "16KiB")
@@ -99,6 +101,7 @@ func TestAnObjectIsReadAlone(t *testing.T) {
 
 // What zstd makes of a pack is read as the pack is.
 func TestADecompressedPackIsReadAlone(t *testing.T) {
+	t.Parallel()
 	zstd, err := exec.LookPath("zstd")
 	if err != nil {
 		t.Skip("this machine has no zstd; package lone reads decompressed packs in any case")
@@ -127,6 +130,7 @@ func smallFile(t *testing.T) (c *cli, path string) {
 }
 
 func TestCatFilePrintsTheAskedRecords(t *testing.T) {
+	t.Parallel()
 	c, path := smallFile(t)
 	for args, want := range map[string]string{
 		"--stream 3":                              "one of other two one of other two one of other two one of other two",
@@ -154,6 +158,7 @@ func TestCatFilePrintsTheAskedRecords(t *testing.T) {
 }
 
 func TestCatFileRefusesWhatItCannotRead(t *testing.T) {
+	t.Parallel()
 	c, path := smallFile(t)
 	text := filepath.Join(t.TempDir(), "text")
 	if err := os.WriteFile(text, []byte("no file of a store"), 0o600); err != nil {
@@ -190,6 +195,7 @@ func TestCatFileRefusesWhatItCannotRead(t *testing.T) {
 
 // Each damaged range is told with its place and its records, what is not damaged is printed, and the exit code says it.
 func TestCatFileTellsWhatIsDamaged(t *testing.T) {
+	t.Parallel()
 	c, path := smallFile(t)
 	whole, err := os.ReadFile(path)
 	if err != nil {

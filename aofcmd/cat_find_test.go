@@ -51,6 +51,7 @@ func (c *cli) finds(where ...string) {
 }
 
 func TestHitsAreFoundWhereverTheRecordsAre(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe(someLog, "append", "web")
 	c.finds("web")
@@ -75,6 +76,7 @@ func TestHitsAreFoundWhereverTheRecordsAre(t *testing.T) {
 }
 
 func TestAServerThatRunsNoVerbsSendsTheRecordsToBeSearched(t *testing.T) {
+	t.Parallel()
 	f, c := newFar(t, nil), newCLI(t)
 	h, err := aofhttp.New(f.store, aofhttp.Options{Allow: aofhttp.Everybody})
 	c.must(err)
@@ -103,6 +105,7 @@ func (c *cli) goesOn(after *[]string, args ...string) string {
 }
 
 func TestACursorInsideATraceSkipsAndRepeatsNothing(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	after := map[string]*[]string{"web": {}, "w*": {}}
 	got := map[string]string{}
@@ -129,6 +132,7 @@ func TestACursorInsideATraceSkipsAndRepeatsNothing(t *testing.T) {
 }
 
 func TestTheCursorOfALimitStaysBeforeTheNextHit(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("ERROR 1\n\tat 1\nERROR 2\nERROR 3\n", "append", "web")
 	for _, name := range []string{"web", "*"} {
@@ -142,6 +146,7 @@ func TestTheCursorOfALimitStaysBeforeTheNextHit(t *testing.T) {
 }
 
 func TestAFollowedHitDoesNotWaitForItsTrace(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("INFO one\nERROR no\n", "append", "web")
 	follower := c.start("cat", "web", "-f", "--errors", "--to", "3")
@@ -155,6 +160,7 @@ func TestAFollowedHitDoesNotWaitForItsTrace(t *testing.T) {
 }
 
 func TestATraceWithoutTimesGoesByItsFirstLine(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.writing(nil, func(s *aof.Stream) {
 		day := time.Date(2020, 1, 1, 12, 0, 0, 0, time.UTC)
@@ -191,6 +197,7 @@ func sifted(t *testing.T, around uint64, lines func(yield func(string, []byte) b
 
 // The model has all lines before it. Each wanted line is printed once, and those of one stream alone in their order.
 func TestHitsAgreeWithAModel(t *testing.T) {
+	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 500 {
 		streams, around := 1+random.IntN(3), random.IntN(4)
@@ -233,6 +240,7 @@ func TestHitsAgreeWithAModel(t *testing.T) {
 }
 
 func TestHeldRecordsAreBounded(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{1 << 20, 5 << 20} {
 		large := []byte("\t" + strings.Repeat("x", size))
 		h, out := sifted(t, mostAround, func(yield func(string, []byte) bool) {
@@ -266,6 +274,7 @@ func TestHeldRecordsAreBounded(t *testing.T) {
 }
 
 func TestOnlyThePainterWritesCodes(t *testing.T) {
+	t.Parallel()
 	const text = "web\tERROR \x1b[2J Pay\u202e\r\nweb\t\tat a\ndb\tWARN x\ndb\tINFO y\n"
 	const want = "\x1b[2mweb\x1b[0m\t\x1b[31mERROR \\x1b[2J \x1b[7mPay\x1b[27m\\xe2\\x80\\xae\x1b[0m\n" +
 		"\x1b[2mweb\x1b[0m\t\x1b[31m\tat a\x1b[0m\n\x1b[2mdb\x1b[0m\t\x1b[33mWARN x\x1b[0m\n\x1b[2mdb\x1b[0m\tINFO y\n"
@@ -285,6 +294,7 @@ func TestOnlyThePainterWritesCodes(t *testing.T) {
 }
 
 func TestRecordsBelongTogetherAsOnThePage(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.writing(nil, func(s *aof.Stream) {
 		day := time.Date(2020, 1, 1, 12, 0, 0, 0, time.UTC)

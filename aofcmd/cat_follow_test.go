@@ -11,6 +11,7 @@ import (
 // A stream is followed while another program has the store: whatever that appends is
 // printed once and in order, until what was asked for is there or somebody stops it.
 func TestAStreamOfARunningProgramIsFollowed(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	c := ten(t)
 	c.writing(&aof.Options{HotFileSize: aof.MinHotFileSize}, func(orders *aof.Stream) {
@@ -54,6 +55,7 @@ func TestAStreamOfARunningProgramIsFollowed(t *testing.T) {
 
 // What cannot be followed is refused as it is without -f.
 func TestFollowingWhatIsNotThere(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.fails(exitNotFound, []string{"there is no stream others"}, "cat", "others", "-f", "--read-only")
 	c.fails(exitUsage, []string{"--from 20 lies in the future"}, "cat", "orders", "-f", "--read-only", "--from", "20")

@@ -9,6 +9,7 @@ import (
 
 // What cannot be read is named and left out, wherever it lies, and everything else is printed.
 func TestCatGoesOnBehindWhatCannotBeReadIfAsked(t *testing.T) {
+	t.Parallel()
 	c, bucket := frozen(t)
 	all := strings.SplitAfter(c.records("orders"), "\n")
 	missing := decode[segmentsReport](t, c.ok2("segments", "orders", "--json"))

@@ -7,6 +7,7 @@ import (
 
 // Streams of a server are followed over its crash, and only those that were asked for. It may have a bucket.
 func TestSeveralStreamsAreFollowedOverACrash(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	cold := fileURL(t.TempDir())
 	server := c.serve("--cold", cold)
@@ -35,6 +36,7 @@ func TestSeveralStreamsAreFollowedOverACrash(t *testing.T) {
 }
 
 func TestWhichStreamsOfAServerAreFollowed(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t).serve().away()
 	c.followsWhatComes("first")
 	c.appended("a* ab")

@@ -22,6 +22,7 @@ func (c *cli) appended(streams string) (lines []string) {
 
 // Several streams are printed as one, in the order in which the store accepted their records, wherever that is open.
 func TestCatPrintsSeveralStreamsInTheOrderOfTheirRecords(t *testing.T) {
+	t.Parallel()
 	alone, served := newCLI(t), newCLI(t)
 	served.serve("--listen", "none")
 	away := newCLI(t).serve("--remote-admin").away()
@@ -66,6 +67,7 @@ func TestCatPrintsSeveralStreamsInTheOrderOfTheirRecords(t *testing.T) {
 
 // A star is also a character like any other: where a stream is named so, it alone is meant.
 func TestAStreamMayBeNamedWithAStar(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.appended("a* ab")
 	if got := c.ok("cat", "a*"); got != "1\n" {
@@ -75,6 +77,7 @@ func TestAStreamMayBeNamedWithAStar(t *testing.T) {
 
 // Whoever may read some streams sees those among all, and is told where one that is named is not among them.
 func TestCatPrintsThoseStreamsThatSomebodyMayRead(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	if r := run(t, f.url, "read:orders", "", "cat", "*"); r.code != exitDone || r.stdout != "orders\tone\n" {
 		t.Errorf("%+v", r)
@@ -89,6 +92,7 @@ func TestCatPrintsThoseStreamsThatSomebodyMayRead(t *testing.T) {
 
 // Streams are followed together, also those that are made meanwhile.
 func TestSeveralStreamsAreFollowed(t *testing.T) {
+	t.Parallel()
 	alone, served := newCLI(t), newCLI(t)
 	served.serve("--listen", "none")
 	away := newCLI(t).serve().away()
@@ -111,6 +115,7 @@ func TestSeveralStreamsAreFollowed(t *testing.T) {
 
 // What cannot be read of one stream keeps none of the others from being printed, if that is asked for.
 func TestCatOfSeveralStreamsGoesOnBehindDamage(t *testing.T) {
+	t.Parallel()
 	c, _ := frozen(t)
 	c.okPipe("more", "append", "zebra")
 	r := c.run("cat", "*", "--local")
@@ -124,6 +129,7 @@ func TestCatOfSeveralStreamsGoesOnBehindDamage(t *testing.T) {
 
 // One cursor is enough to go on with several streams, in any form and wherever the store is open.
 func TestCatOfSeveralStreamsGoesOnAtACursor(t *testing.T) {
+	t.Parallel()
 	alone, served := newCLI(t), newCLI(t)
 	served.serve("--listen", "none")
 	for how, c := range map[string]*cli{"alone": alone, "beside a server": served} {
@@ -155,6 +161,7 @@ func TestCatOfSeveralStreamsGoesOnAtACursor(t *testing.T) {
 
 // Whoever comes back again and again is told of no fault when the streams have gone that there were, and goes on with those that begin.
 func TestCatBehindACursorMayMeetNoStream(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.appended("a b1")
 	_, first := c.seenOf("b*")
@@ -172,6 +179,7 @@ func TestCatBehindACursorMayMeetNoStream(t *testing.T) {
 
 // What is printed of records stays the same for ever, wherever they are by then: so a checksum of it proves that nothing was changed.
 func TestWhatIsPrintedOfRecordsStaysTheSame(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.appended("access.a access.b access.a other")
 	cat := []string{"cat", "access*", "--since", "1h", "--format", "json"}

@@ -17,6 +17,7 @@ import (
 )
 
 func TestCatPlansTheRangeFromFlagsAndBounds(t *testing.T) {
+	t.Parallel()
 	kept := aof.Bounds{First: 5, Durable: 9, Next: 10}
 	empty := aof.Bounds{First: 1, Durable: 0, Next: 1}
 	n := func(v uint64) number { return number{value: v, set: true} }
@@ -72,6 +73,7 @@ func ten(t *testing.T) *cli {
 }
 
 func TestCatPrintsTheAskedRecords(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	for args, want := range map[string]string{
 		"":                     "1 2 3 4 5 6 7 8 9 10",
@@ -111,6 +113,7 @@ func TestCatPrintsTheAskedRecords(t *testing.T) {
 }
 
 func TestCatRefusesRecordsThatAreNotThere(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.fails(exitUsage, []string{"--from 12 lies in the future of stream orders", "holds seq 1 to 10, and the next will be seq 11"}, "cat", "orders", "--from", "12")
 	c.fails(exitUsage, []string{"--from 18446744073709551615 lies in the future"}, "cat", "orders", "--from", "18446744073709551615")
@@ -125,6 +128,7 @@ func TestCatRefusesRecordsThatAreNotThere(t *testing.T) {
 }
 
 func TestCatWritesJSONLines(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("plain\n\n<&>\" \\\n\xff\xfe\né\u2028\n", "append", "s")
 	out := c.ok("cat", "s", "--format", "json")
@@ -160,6 +164,7 @@ func TestCatWritesJSONLines(t *testing.T) {
 }
 
 func TestCatShowsTheTimeThatTheCallerGave(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	times := []time.Time{
 		{},
@@ -195,6 +200,7 @@ func TestCatShowsTheTimeThatTheCallerGave(t *testing.T) {
 }
 
 func TestCatFollowsUntilInterrupted(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	c := ten(t)
 	p := c.start("cat", "orders", "-f", "--last", "3")
@@ -211,6 +217,7 @@ func TestCatFollowsUntilInterrupted(t *testing.T) {
 }
 
 func TestCatEndsQuietlyWhenItsReaderLeaves(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe(lines(50_000), "append", "s")
 	p := c.start("cat", "s")
@@ -238,6 +245,7 @@ func (c *cli) leave(args ...string) result {
 }
 
 func TestEveryVerbEndsQuietlyWhenItsReaderLeaves(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	for _, args := range [][]string{{"ls"}, {"info", "orders"}, {"segments"}, {"verify"}, {"version"}, {"cat", "orders"}, {"--help"}} {
 		if r := c.leave(args...); r.code != exitDone || r.stderr != "" {
@@ -247,6 +255,7 @@ func TestEveryVerbEndsQuietlyWhenItsReaderLeaves(t *testing.T) {
 }
 
 func TestAFullOutputIsAnIOError(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("needs /dev/full")
 	}

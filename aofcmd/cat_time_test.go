@@ -71,6 +71,7 @@ func (c *cli) prints(want, flags string) {
 }
 
 func TestCatPrintsWhatCameBetweenTwoTimes(t *testing.T) {
+	t.Parallel()
 	const ms = time.Millisecond
 	c := stored(t, day(1), day(2), day(2), day(3).Add(ms), day(5))
 	for flags, want := range map[string]string{
@@ -133,6 +134,7 @@ func TestCatPrintsWhatCameBetweenTwoTimes(t *testing.T) {
 
 // What came before --since is not read to find what came later.
 func TestCatSinceATimeLeavesTheSearchToTheReader(t *testing.T) {
+	t.Parallel()
 	o := catOptions{since: moment{at: day(3), set: true}}
 	ask, err := o.plan("s", aof.Bounds{First: 5, Durable: 9, Next: 10})
 	if want := (aof.ReaderOptions{FromTime: day(3), To: 9}); err != nil || ask != want {
@@ -141,6 +143,7 @@ func TestCatSinceATimeLeavesTheSearchToTheReader(t *testing.T) {
 }
 
 func TestCatOfAnEmptyStreamBetweenTwoTimesPrintsNothing(t *testing.T) {
+	t.Parallel()
 	c := stored(t)
 	c.prints("", "--since 7d")
 	c.prints("", "--since 0000-01-01T00:00:00Z --until 0s")
@@ -150,6 +153,7 @@ func TestCatOfAnEmptyStreamBetweenTwoTimesPrintsNothing(t *testing.T) {
 // A clock that went back: the first record that is not older than --since is the first one printed, whatever comes behind it. With --until, what
 // was accepted between the two times is printed, and nothing else.
 func TestCatBetweenTwoTimesOfAClockThatWentBack(t *testing.T) {
+	t.Parallel()
 	c := stored(t, day(10), day(500), day(11), day(12), day(600), day(13))
 	for flags, want := range map[string]string{
 		"--since 2020-01-12T00:00:00Z":                              "2 3 4 5 6",
@@ -165,6 +169,7 @@ func TestCatBetweenTwoTimesOfAClockThatWentBack(t *testing.T) {
 }
 
 func TestCatFollowsUntilARecordIsTooLate(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	var clock wall
 	clock.set(day(1))
@@ -204,6 +209,7 @@ func TestCatFollowsUntilARecordIsTooLate(t *testing.T) {
 
 // Times are shown by the clocks where the command is typed, so that they can be given back to it: also where a program on a machine elsewhere looks.
 func TestTimesAreShownByTheClocksWhereTheCommandIsTyped(t *testing.T) {
+	t.Parallel()
 	c := stored(t, time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC))
 	look := func(tz string, args ...string) string {
 		cmd := c.command(args...)
@@ -236,6 +242,7 @@ func TestTimesAreShownByTheClocksWhereTheCommandIsTyped(t *testing.T) {
 
 // A day begins at another moment in each time zone, so one that nobody knows gives no records, or others.
 func TestADateIsThatOfAKnownTimeZone(t *testing.T) {
+	t.Parallel()
 	c := stored(t, day(1), day(2), day(3))
 	since := func(tz, date string) result {
 		cmd := c.command("cat", "orders", "--read-only", "--since", date)
@@ -263,6 +270,7 @@ func TestADateIsThatOfAKnownTimeZone(t *testing.T) {
 
 // Records are found by the times that they have of their own, in whatever order these come, and somebody who goes by the store's learns of them.
 func TestCatGoesByTheRecordsOwnTimes(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for _, name := range []string{"a", "b"} {
 		c.okPipe(`{"event_time":"2025-03-03T08:30:00Z","data":"late"}

@@ -98,6 +98,7 @@ func copyDir(t *testing.T, from string) string {
 // The bucket is in the settings, and every verb that reads records reads there too;
 // those that only look show what is there without asking it.
 func TestRecordsAreShownAndPrintedFromTheBucket(t *testing.T) {
+	t.Parallel()
 	c, bucket := frozen(t)
 	for _, name := range []string{"orders", "trickle"} {
 		for _, args := range [][]string{{"cat", name}, {"cat", name, "--read-only"}} {
@@ -159,6 +160,7 @@ func TestRecordsAreShownAndPrintedFromTheBucket(t *testing.T) {
 // What was appended is in the bucket when upload ends, and a restore from it alone has
 // every record, up to the seq and the time it says.
 func TestUploadThenRestoreHasEveryRecord(t *testing.T) {
+	t.Parallel()
 	c, bucket := frozen(t)
 	var more strings.Builder
 	n := strings.Count(c.records("orders"), "\n")
@@ -209,6 +211,7 @@ func TestUploadThenRestoreHasEveryRecord(t *testing.T) {
 // What a bucket can be instead of the one a store left: whatever was done to it, the
 // message says what is the matter and what to do, and nothing there or here is lost.
 func TestABucketThatIsNotWhatItWas(t *testing.T) {
+	t.Parallel()
 	c, bucket := frozen(t)
 	elsewhere := func(t *testing.T) (*cli, string) {
 		return &cli{t: t, dir: copyDir(t, c.dir)}, copyDir(t, bucket)
@@ -345,6 +348,7 @@ func TestABucketThatIsNotWhatItWas(t *testing.T) {
 
 // The head of a bucket that does not verify is damage of the bucket, not of a disk.
 func TestADamagedHeadOfABucket(t *testing.T) {
+	t.Parallel()
 	c, bucket := frozen(t)
 	if err := flipMiddle(filepath.Join(bucket, "owner")); err != nil {
 		t.Fatal(err)
@@ -359,6 +363,7 @@ func TestADamagedHeadOfABucket(t *testing.T) {
 
 // Where somebody restores what is still in use, or into what is, nothing is mixed.
 func TestARestoreBesideTheOwnerAndOverAStore(t *testing.T) {
+	t.Parallel()
 	c, bucket := frozen(t)
 	c.fails(exitUsage, []string{"not empty", "name the directory to restore into with --dir"}, "restore", "--from", fileURL(bucket))
 	c.fails(exitNotFound, []string{"no object", "--from names the bucket together with the prefix"}, "restore", "--from", fileURL(bucket)+"/packs", "--dir", filepath.Join(t.TempDir(), "r"))
@@ -375,6 +380,7 @@ func TestARestoreBesideTheOwnerAndOverAStore(t *testing.T) {
 
 // Nothing can be uploaded where no setting names a bucket, or nothing is cut.
 func TestUploadNeedsABucket(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.fails(exitUsage, []string{"nothing can be uploaded, because no setting names a bucket", "--cold URL", "AOF_COLD"}, "upload")
 	c.fails(exitUsage, []string{"hot_only keeps files from being cut", "leave out hot_only"}, "upload", "--cold", fileURL(t.TempDir()), "--hot-only")
@@ -414,6 +420,7 @@ func objects(t *testing.T, dir string) (names []string) {
 // A verb that changes the store and has done its work says on stderr that nothing of it
 // reaches the bucket; one that failed for that says it once. A verb that reads does not, nor one that took the bucket.
 func TestAFencedStoreIsToldOfInANote(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct {
 		writes, adopt bool
 		failed        error

@@ -50,6 +50,7 @@ func entriesOf(from, to int) (entries string) {
 
 // An entry that was damaged as the last one of the stream is sent again. It does not keep the others.
 func TestTheScriptForTheJournalGoesOnBehindDamage(t *testing.T) {
+	t.Parallel()
 	c, here := newCLI(t), t.TempDir()
 	c.okPipe(entriesOf(1, 3), "append", "web1")
 	c.harm(`"s=3"`)
@@ -67,6 +68,7 @@ func TestTheScriptForTheJournalGoesOnBehindDamage(t *testing.T) {
 
 // Each entry of the journal arrives once, in its order, wherever the server crashes.
 func TestTheScriptForTheJournalSendsEachEntryOnce(t *testing.T) {
+	t.Parallel()
 	c, ship, here, entries := newCLI(t), script(t, "collecting.md", "sends the journal"), t.TempDir(), ""
 	write := func(name, text string) {
 		if err := os.WriteFile(filepath.Join(here, name), []byte(text), 0o700); err != nil {

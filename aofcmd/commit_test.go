@@ -17,6 +17,7 @@ const enrolment = `{"if": [{"stream":"course","next":1}, {"stream":"closed","abs
 `
 
 func TestACommitIsTheSameWhereverTheStoreIsOpen(t *testing.T) {
+	t.Parallel()
 	own, beside, server := newCLI(t), newCLI(t), newFar(t, nil)
 	beside.embed(nil)
 	for name, commit := range map[string]func(stdin string, args ...string) result{
@@ -48,6 +49,7 @@ func TestACommitIsTheSameWhereverTheStoreIsOpen(t *testing.T) {
 }
 
 func TestACommitThatCannotSucceedMakesNoStore(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.wantFailure(c.pipe("\xff\xfe{\x00}\x00", "commit", "-"), exitUsage, "stdin", "UTF-16")
 	c.wantFailure(c.pipe(strings.Replace(enrolment, `"records"`, `"record"`, 1), "commit", "-"), exitUsage,
@@ -61,6 +63,7 @@ func TestACommitThatCannotSucceedMakesNoStore(t *testing.T) {
 }
 
 func TestACommitSaysThatItsAnswerWasLostOrTheServerIsTooOld(t *testing.T) {
+	t.Parallel()
 	f, c := newFar(t, nil), newCLI(t)
 	h, err := aofhttp.New(f.store, aofhttp.Options{Allow: aofhttp.Everybody})
 	c.must(err)

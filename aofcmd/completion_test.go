@@ -27,6 +27,7 @@ func (c *cli) offered(words ...string) []string {
 }
 
 func TestStreamsAreOfferedWhereAStreamIsWanted(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.ok("append", "other")
 	c.ok("append", "two words")
@@ -58,6 +59,7 @@ func TestStreamsAreOfferedWhereAStreamIsWanted(t *testing.T) {
 }
 
 func TestCompletingTakesNoLockAndMakesNothing(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.hold()
 	if got := c.offered("cat", ""); !slices.Equal(got, []string{"orders"}) {
@@ -78,6 +80,7 @@ func TestCompletingTakesNoLockAndMakesNothing(t *testing.T) {
 }
 
 func TestStreamsOfAServerAreOffered(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	away := c.serve().away()
 	if got := away.offered("cat", "or"); !slices.Equal(got, []string{"orders"}) {
@@ -90,6 +93,7 @@ func TestStreamsOfAServerAreOffered(t *testing.T) {
 }
 
 func TestVerbsAndFlagsAreOffered(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for _, row := range []struct {
 		words []string
@@ -112,6 +116,7 @@ func TestVerbsAndFlagsAreOffered(t *testing.T) {
 }
 
 func TestThereIsAScriptForEveryShell(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for _, name := range shellNames() {
 		script := c.ok("completion", name)
@@ -133,6 +138,7 @@ func TestThereIsAScriptForEveryShell(t *testing.T) {
 // bash runs the script and completes a command line, as it does for somebody who
 // presses the tabulator key.
 func TestBashCompletesAStream(t *testing.T) {
+	t.Parallel()
 	bash, err := exec.LookPath("bash")
 	if err != nil {
 		t.Skip("there is no bash here")

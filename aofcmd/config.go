@@ -89,7 +89,7 @@ func (a *app) showConfig(dirGiven bool) error {
 	switch {
 	case dirGiven:
 		report.DirFrom = "--dir"
-	case os.Getenv("AOF_DIR") != "":
+	case a.env.get("AOF_DIR") != "":
 		report.DirFrom = "AOF_DIR"
 	}
 	for _, s := range settings.All {

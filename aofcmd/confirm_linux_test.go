@@ -29,6 +29,7 @@ func (c *cli) answering(answer string, args ...string) (shown string, code int) 
 
 // Whoever deletes by hand is asked, wherever the store is. Scripts are not: those tests have no terminal.
 func TestWhoeverDeletesAtATerminalIsAsked(t *testing.T) {
+	t.Parallel()
 	beside, away := newCLI(t), newCLI(t)
 	alone := newCLI(t)
 	beside.serve("--listen", "none")
@@ -61,6 +62,7 @@ func TestWhoeverDeletesAtATerminalIsAsked(t *testing.T) {
 
 // Whoever gives up records is shown those too that nobody has met yet.
 func TestWhoeverGivesUpIsShownAll(t *testing.T) {
+	t.Parallel()
 	everywhere(t, func(t *testing.T) *cli {
 		c := newCLI(t)
 		c.okPipe("one\nthe second\nthree\n", "append", "orders", "--hot-only")
@@ -76,6 +78,7 @@ func TestWhoeverGivesUpIsShownAll(t *testing.T) {
 }
 
 func TestGivingUpAtATerminalCoversOnlyWhatWasShown(t *testing.T) {
+	t.Parallel()
 	c, _ := withDamagedObject(t)
 	away := c.serve("--remote-admin").away()
 	terminal, screen := c.terminal(80)

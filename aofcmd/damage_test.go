@@ -177,6 +177,7 @@ func regions(f hotFile, sealed bool, first aof.Seq) []flipped {
 }
 
 func TestAFlippedBitAnywhereIsReportedWithItsPlaceAndRecords(t *testing.T) {
+	t.Parallel()
 	c := layered(t)
 	sealed, open := c.takeApart(aof.FileSealed), c.takeApart(aof.FileOpen)
 	list := append(regions(sealed, true, 1), regions(open, false, 21)...)
@@ -243,6 +244,7 @@ func (c *cli) names(dir string) (names []string) {
 // verify may be what a crash left: worth a note, and no damage. Without either
 // there is nothing to go by.
 func TestASlotOfCurrentThatDoesNotVerifyIsNoted(t *testing.T) {
+	t.Parallel()
 	const current = "journal/current"
 	c := layered(t)
 	for at, want := range map[int]string{100: "journal/current, bytes 0 to 4095", 4196: "journal/current, bytes 4096 to 8191"} {
@@ -268,6 +270,7 @@ func TestASlotOfCurrentThatDoesNotVerifyIsNoted(t *testing.T) {
 // What lies in damage that cannot be attributed nobody knows: reading to the end
 // must not look as if that were all.
 func TestAnEndThatIsNotKnownIsAFailure(t *testing.T) {
+	t.Parallel()
 	c := layered(t)
 	open := c.takeApart(aof.FileOpen)
 	c.flip(open.path, 100)
@@ -297,6 +300,7 @@ func endIsNotKnown(c *cli, file string) {
 
 // What cannot be read is passed over, the rest is done, and the exit code says that there is damage and not that the disk has failed.
 func TestUploadSaysWhatItHasPassedOver(t *testing.T) {
+	t.Parallel()
 	t.Run("a record", func(t *testing.T) {
 		c := layered(t)
 		sealed := c.takeApart(aof.FileSealed)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestTheDemoOfAPairTakesOverAndMissesNothing(t *testing.T) {
+	t.Parallel()
 	c, dir := newCLI(t), t.TempDir()
 	r := c.run("demo", "--pair", "--takeovers", "1", "--dir", dir, "--json")
 	if r.code != exitDone {
@@ -35,6 +36,7 @@ func TestTheDemoOfAPairTakesOverAndMissesNothing(t *testing.T) {
 }
 
 func TestAnInterruptedDemoOfAPairLeavesNoServerAndNoFile(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	c, dir := newCLI(t), t.TempDir()
 	p := c.start("demo", "--pair", "--dir", dir)

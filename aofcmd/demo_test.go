@@ -32,6 +32,7 @@ func sum(streams []demo.StreamReport, of func(demo.StreamReport) uint64) (n uint
 }
 
 func TestTheDemoLosesNothingThatWasAcknowledged(t *testing.T) {
+	t.Parallel()
 	c, dir := newCLI(t), t.TempDir()
 	r := c.run("demo", textDir(t, 60), "--dir", dir, "--json")
 	if r.code != exitDone {
@@ -70,6 +71,7 @@ func TestTheDemoLosesNothingThatWasAcknowledged(t *testing.T) {
 }
 
 func TestTheDemoTellsItsStoryAndKeepsTheStoreWhenAsked(t *testing.T) {
+	t.Parallel()
 	c, dir := newCLI(t), t.TempDir()
 	story := c.ok("demo", textDir(t, 20), "--dir", dir, "--keep")
 	for _, want := range []string{
@@ -104,6 +106,7 @@ func TestTheDemoTellsItsStoryAndKeepsTheStoreWhenAsked(t *testing.T) {
 }
 
 func TestTheDemoTakesOneFileHoweverSmall(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	story := c.ok("demo", c.file("tiny.txt", "just this"), "--dir", t.TempDir())
 	if !strings.Contains(story, "1 file of ") || !strings.Contains(story, "1 line, 10 B") || !strings.Contains(story, "nothing that was acknowledged is missing") {
@@ -112,6 +115,7 @@ func TestTheDemoTakesOneFileHoweverSmall(t *testing.T) {
 }
 
 func TestTheDemoNeedsText(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.fails(exitUsage, []string{"there is no text in", "aof demo DIRECTORY"}, "demo", t.TempDir())
 	c.fails(exitUsage, []string{"there is no text in"}, "demo", c.file("binary", "a\x00b"))
@@ -120,6 +124,7 @@ func TestTheDemoNeedsText(t *testing.T) {
 }
 
 func TestAnInterruptedDemoLeavesNothingBehind(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	c, dir := newCLI(t), t.TempDir()
 	p := c.start("demo", textDir(t, 200), "--dir", dir)

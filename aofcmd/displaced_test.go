@@ -9,6 +9,7 @@ import (
 
 // Somebody who reads "locked" removes the file LOCK under a running program.
 func TestARemovedLockLetsNobodyIn(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	first := c.start("append", "s")
 	if _, err := io.WriteString(first.stdin, "one\n"); err != nil {

@@ -38,6 +38,7 @@ func typedWords(line string) (all []string) {
 
 // Each command that a page shows has the flags and the arguments that its verb takes, so that it can be copied as it stands, whole lines too.
 func TestTheCommandsOfThePagesAreUnderstood(t *testing.T) {
+	t.Parallel()
 	pages, err := filepath.Glob("../docs/*.md")
 	if err != nil {
 		t.Fatal(err)
@@ -75,6 +76,7 @@ func TestTheCommandsOfThePagesAreUnderstood(t *testing.T) {
 
 // Settings that a page shows can be copied as they stand.
 func TestTheSettingsOfThePagesAreUnderstood(t *testing.T) {
+	t.Parallel()
 	for _, page := range []string{"settings.md", "log-server.md"} {
 		text, err := os.ReadFile(filepath.Join("..", "docs", page))
 		if err != nil {

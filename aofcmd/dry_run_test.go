@@ -32,6 +32,7 @@ func (c *cli) dry(args ...string) string {
 
 // What forget would remove is said with where it is, and all of it is still there afterwards.
 func TestForgetSaysFirstWhatWouldGo(t *testing.T) {
+	t.Parallel()
 	bucket := ""
 	everywhere(t, func(t *testing.T) *cli {
 		c := newCLI(t)
@@ -94,6 +95,7 @@ func TestForgetSaysFirstWhatWouldGo(t *testing.T) {
 
 // What a limit would take is said before it is set: a small part goes at once, and what is too much to be right is held. That is what happens then.
 func TestALimitSaysFirstWhatItWouldTake(t *testing.T) {
+	t.Parallel()
 	begin := func(t *testing.T) *cli {
 		c := newCLI(t)
 		for age, records := range []int{2, 6, 1} { // of the third, the second and the first day before

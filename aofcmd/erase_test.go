@@ -14,6 +14,7 @@ import (
 
 // What was given up has left the bucket when an upload ends.
 func TestUploadWaitsUntilTheBucketIsCleared(t *testing.T) {
+	t.Parallel()
 	c, bucket := frozen(t)
 	objects := func() int {
 		names, err := filepath.Glob(filepath.Join(bucket, "packs", "*.zst"))
@@ -45,6 +46,7 @@ func (silent) Delete(ctx context.Context, _ string) error {
 
 // Nobody waits for what cannot be deleted, nor for long for what is deleted later: all that was to be uploaded is there.
 func TestWhatIsNotErasedIsTold(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct {
 		name string
 		like func(object.Store) object.Store

@@ -16,6 +16,7 @@ import (
 )
 
 func TestEveryErrorHasItsExitCodeAndAdvice(t *testing.T) {
+	t.Parallel()
 	disk := &fs.PathError{Op: "write", Path: "journal/1.aof", Err: syscall.ENOSPC}
 	for _, c := range []struct {
 		name string
@@ -80,6 +81,7 @@ func TestEveryErrorHasItsExitCodeAndAdvice(t *testing.T) {
 }
 
 func TestAStoppedRunSaysHowFarItCame(t *testing.T) {
+	t.Parallel()
 	var stderr strings.Builder
 	a := &app{err: &stderr}
 	err := &stoppedError{far: "3 records are durable", do: "go on with record 4", err: fmt.Errorf("append: %w", syscall.ENOSPC)}
@@ -94,6 +96,7 @@ func TestAStoppedRunSaysHowFarItCame(t *testing.T) {
 }
 
 func TestASignalIsToldFromAnError(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithCancelCause(context.Background())
 	cancel(&signalError{syscall.SIGTERM})
 	for _, c := range []struct {
@@ -115,6 +118,7 @@ func TestASignalIsToldFromAnError(t *testing.T) {
 }
 
 func TestAReaderThatLeftIsNoFailure(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("this system has other error numbers")
 	}
@@ -151,6 +155,7 @@ func TestASecondSignalIsNotHeldBack(t *testing.T) {
 
 // Where the store has other records than those that were printed, reading on behind these passes over some.
 func TestNobodyIsToldToGoOnBehindOtherRecords(t *testing.T) {
+	t.Parallel()
 	for _, p := range []printer{{records: 3, last: 200}, {records: 3, last: 200, cursors: true}, {}} {
 		err := p.explain(&aof.DivergedError{Stream: "s", Seq: 200, Why: "lost"})
 		var stopped *stoppedError

@@ -13,6 +13,7 @@ import (
 )
 
 func TestAppendExpectsTheNextRecord(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("1\n2\n", "append", "orders", "--expect-next", "1")
 	for _, row := range []struct {
@@ -54,6 +55,7 @@ func TestAppendExpectsTheNextRecord(t *testing.T) {
 }
 
 func TestAnExpectationIsHeldAgainstWhatThereIs(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.wantFailure(c.pipe("1\n", "append", "orders", "--expect-next", "2"), exitNotFound, "there is no store in "+c.dir)
 	if _, err := os.Stat(c.dir); !os.IsNotExist(err) {
@@ -70,6 +72,7 @@ func TestAnExpectationIsHeldAgainstWhatThereIs(t *testing.T) {
 
 // All of a long input is expected to follow on itself, over as many batches as it takes.
 func TestAnExpectationHoldsOverManyBatches(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	text := lines(3 * maxBatchRecords)
 	for i, args := range [][]string{nil, {"--max-batch", "64KiB", "--max-record", "1KiB"}} {
@@ -86,6 +89,7 @@ func TestAnExpectationHoldsOverManyBatches(t *testing.T) {
 
 // Somebody else's record between two batches ends the append, and what was accepted before it is durable.
 func TestAnExpectationThatEndsBetweenTwoBatches(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.writing(nil, func(st *aof.Stream) {
 		ap := &appender{to: near(st), expect: 1, progress: &progress{}, in: "stdin", args: []string{"append", "orders", "--expect-next", "1"}}
@@ -114,6 +118,7 @@ func TestAnExpectationThatEndsBetweenTwoBatches(t *testing.T) {
 
 // Whoever makes an append a second time is told what of it is there. The command that is named appends the rest, and none is where that is not known.
 func TestAnAppendThatIsThereIsNotMadeTwice(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("0\n1\n2\n3\n", "append", "orders")
 	file := c.file("file", "1\n2\n")
@@ -138,6 +143,7 @@ func TestAnAppendThatIsThereIsNotMadeTwice(t *testing.T) {
 
 // Damaged records do not keep an append from going on behind them.
 func TestAnAppendThatIsThereAndDamaged(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe(numbered(1, 5), "append", "orders")
 	c.harm("line 0002")
@@ -155,6 +161,7 @@ func TestAnAppendThatIsThereAndDamaged(t *testing.T) {
 
 // A pipe that brings nothing is not waited for.
 func TestAnInputThatPausesIsNotComparedOn(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("1\n2\n", "append", "orders")
 	again := c.start("append", "orders", "--expect-next", "1")

@@ -11,6 +11,7 @@ import (
 
 // forget deletes a stream, or the older part of it, and says what it cannot see; a second time there is nothing left.
 func TestForget(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("1\n2\n3\n", "append", "orders")
 	c.okPipe("a\nb\nc\n", "append", "user-7")
@@ -38,6 +39,7 @@ func TestForget(t *testing.T) {
 
 // Where hot_only keeps the records of others in the same file, the advice is to leave it out, and that helps.
 func TestForgetWithHotOnly(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("1\n", "append", "orders", "--hot-only")
 	c.okPipe("a\n", "append", "user-7", "--hot-only")
@@ -49,6 +51,7 @@ func TestForgetWithHotOnly(t *testing.T) {
 
 // An error is to be read: it counts files where there are many.
 func TestFewOfManyFilesAreNamed(t *testing.T) {
+	t.Parallel()
 	files := strings.Fields("a b c d e f g")
 	for want, left := range map[string]aof.RemainsError{
 		"a, b, x": {Files: files[:2], Objects: []string{"x"}},
@@ -63,6 +66,7 @@ func TestFewOfManyFilesAreNamed(t *testing.T) {
 
 // Whoever forgets something on a nearly full disk is told before what that takes.
 func TestADryRunSaysWhatRoomForgettingTakes(t *testing.T) {
+	t.Parallel()
 	for free, want := range map[int64]string{2 << 20: "up to 3 MiB of the disk for a while, and 2 MiB are free: free some first if you can\n", 4 << 20: "for a while, and 4 MiB are free\n"} {
 		var b strings.Builder
 		forgetPlan{Files: []string{"journal/1"}, Needs: 3 << 20, Free: free}.text(&b)
@@ -74,6 +78,7 @@ func TestADryRunSaysWhatRoomForgettingTakes(t *testing.T) {
 
 // Work that takes long says why, once, and that is over when the work is.
 func TestWhatTakesLongSaysWhy(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		told := 0
 		done := unlessSoon(longWait, func() { told++ })
@@ -88,6 +93,7 @@ func TestWhatTakesLongSaysWhy(t *testing.T) {
 
 // Several streams are forgotten at once, with a line for each. What is not there is told at the end, and keeps no other from going.
 func TestForgetSeveral(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for _, name := range []string{"orders", "user-7", "user-8", "user-9"} {
 		c.okPipe("1\n2\n", "append", name)
@@ -107,6 +113,7 @@ func TestForgetSeveral(t *testing.T) {
 
 // A backup is cleared without the bucket that its settings name: the objects there are the original's, which keeps its bucket.
 func TestForgetInABackup(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	bucket, copied := "file://"+t.TempDir(), t.TempDir()
 	c.okPipe("a\n", "append", "user-1", "--cold", bucket)

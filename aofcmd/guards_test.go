@@ -16,6 +16,7 @@ import (
 
 // The right is asked for where a stream is opened, whatever its name looks like, and before anybody hears whether there is such a stream.
 func TestTheRightToReadIsForEachStream(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	st, err := f.store.CreateStream(t.Context(), "secret*", nil)
 	if err == nil {
@@ -34,6 +35,7 @@ func TestTheRightToReadIsForEachStream(t *testing.T) {
 
 // Commands that wait for input take nothing from those who append.
 func TestCommandsThatWaitHoldNothing(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	var log bytes.Buffer
 	h, err := aofhttp.New(f.store, aofhttp.Options{Allow: byGrants, Command: Command(f.store, f.dir), MaxMemory: 8 << 20, Logger: slog.New(slog.NewTextHandler(&log, nil))})
@@ -108,6 +110,7 @@ func TestCommandsThatWaitHoldNothing(t *testing.T) {
 
 // What a command has read counts until it is appended, and the command ends where that is refused.
 func TestWhatACommandHasReadCounts(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	for size, want := range map[int]int{1 << 20: exitDone, 8 << 20: exitUnavailable} {
 		var held, most int64
@@ -132,6 +135,7 @@ func TestWhatACommandHasReadCounts(t *testing.T) {
 
 // A token does not follow a redirect.
 func TestTopFollowsNoRedirect(t *testing.T) {
+	t.Parallel()
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		t.Errorf("somebody else was sent %q", r.Header)
 	}))

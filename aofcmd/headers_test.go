@@ -15,6 +15,7 @@ func (c *cli) appendTyped() {
 }
 
 func TestAnExportAndItsImportKeepTypesAndHeaders(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.appendTyped()
 	export := c.ok("cat", "s", "--format", "json")
@@ -31,6 +32,7 @@ func TestAnExportAndItsImportKeepTypesAndHeaders(t *testing.T) {
 }
 
 func TestCatPrintsSomeTypes(t *testing.T) {
+	t.Parallel()
 	near, away := newCLI(t), newCLI(t).serve().away()
 	for _, c := range []*cli{near, away} {
 		c.appendTyped()
@@ -59,6 +61,7 @@ func TestCatPrintsSomeTypes(t *testing.T) {
 }
 
 func TestBadTypesAndHeadersOnTheCommandLine(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for says, args := range map[string][]string{
 		`NAME=VALUE, not "by"`:      {"append", "s", "--header", "by"},

@@ -12,6 +12,7 @@ import (
 
 // A store that takes nothing because damage may hide records says so first, with the command that saves what is intact, and that does.
 func TestWhatIsIntactInAStoreWithHiddenRecordsIsSaved(t *testing.T) {
+	t.Parallel()
 	for name, harm := range map[string]func(open hotFile) int{
 		"a frame":       func(open hotFile) int { return open.ofKind(1)[1].off + 30 },
 		"the beginning": func(hotFile) int { return 100 },

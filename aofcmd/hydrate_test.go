@@ -27,6 +27,7 @@ var roomyFlags = []string{"--hot-file-size", "16KiB", "--hot-budget", "1MiB", "-
 // What is in the bucket comes back to the disk and is read there without it, and goes
 // again; what does not fit is refused with what to do.
 func TestRecordsComeBackToTheDiskAndGo(t *testing.T) {
+	t.Parallel()
 	c, bucket := frozen(t)
 	roomy := roomyFlags
 	far, _ := c.tiers()
@@ -68,6 +69,7 @@ func TestRecordsComeBackToTheDiskAndGo(t *testing.T) {
 
 // A pack that is damaged on the disk, which verify tells of, is whole again behind hydrate.
 func TestHydrateRepairsADamagedPack(t *testing.T) {
+	t.Parallel()
 	c, _ := frozen(t)
 	c.ok(append([]string{"hydrate", "orders"}, roomyFlags...)...)
 	path := filepath.Join(c.dir, decode[segmentsReport](t, c.ok("segments", "--json")).Packs[0].Path)
@@ -79,6 +81,7 @@ func TestHydrateRepairsADamagedPack(t *testing.T) {
 
 // What stands in the way is said before anything is done.
 func TestWhatKeepsFromHydratingIsNamed(t *testing.T) {
+	t.Parallel()
 	c, _ := frozen(t)
 	for _, verb := range []string{"hydrate", "evict"} {
 		c.fails(exitUsage, []string{"because no setting names a bucket", "--cold URL"}, verb, "orders", "--cold", "none")
@@ -98,6 +101,7 @@ func TestWhatKeepsFromHydratingIsNamed(t *testing.T) {
 }
 
 func TestHydrateUndoesAChangedByteAsVerifyAdvises(t *testing.T) {
+	t.Parallel()
 	c, bucket := frozen(t)
 	path := filepath.Join(bucket, decode[segmentsReport](t, c.ok("segments", "--json")).Packs[0].Key)
 	c.flipMiddle(path)

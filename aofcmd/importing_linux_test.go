@@ -11,6 +11,7 @@ import (
 
 // What the page about old files shows is typed here, one block after the other: a text block is what the sh block before it prints.
 func TestOldFilesAreImportedAsThePageSays(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("jq"); err != nil {
 		t.Skip("the page needs jq")
 	}

@@ -17,6 +17,7 @@ import (
 )
 
 func TestAppendAndCatKeepToTheBucket(t *testing.T) {
+	t.Parallel()
 	for _, served := range []bool{false, true} {
 		c := newCLI(t)
 		cold := []string{"--cold", fileURL(t.TempDir())}
@@ -48,6 +49,7 @@ func TestAppendAndCatKeepToTheBucket(t *testing.T) {
 }
 
 func TestTheServerUploadsAsOftenAsItIsTold(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.serve("--cold", fileURL(t.TempDir()), "--upload-every", "1us")
 	follower := c.start("cat", "*", "--in-bucket", "-f")
@@ -56,6 +58,7 @@ func TestTheServerUploadsAsOftenAsItIsTold(t *testing.T) {
 }
 
 func TestInfoDoesNotCountWhatTheTailHasAsOnlyHere(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.serve("--cold", fileURL(t.TempDir()))
 	for range 3 { // the first upload is one of packs
@@ -65,6 +68,7 @@ func TestInfoDoesNotCountWhatTheTailHasAsOnlyHere(t *testing.T) {
 }
 
 func TestAckBucketIsRefusedWithoutABucket(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.wantFailure(c.pipe("1\n", "append", "s", "--ack", "bucket"), exitUsage, "needs a bucket")
 	c.fails(exitUsage, []string{"--follow has none"}, "append", "s", "log", "--ack", "bucket", "--follow")
@@ -75,6 +79,7 @@ func TestAckBucketIsRefusedWithoutABucket(t *testing.T) {
 
 // Each input is a batch of its own. They share one upload, or one message if the bucket is away.
 func TestAnAppendWaitsForTheBucketAtItsEnd(t *testing.T) {
+	t.Parallel()
 	for _, away := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			bucket, o := kit.WithBucket()
@@ -110,6 +115,7 @@ func TestAnAppendWaitsForTheBucketAtItsEnd(t *testing.T) {
 
 // The restored store has given the seq of the lost record to a record of somebody else.
 func TestAnAppendIsNotAcknowledgedByARestoredServer(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	bucket := fileURL(t.TempDir())
 	c.okPipe("1\n", "append", "orders", "--ack", "bucket", "--cold", bucket)
@@ -133,6 +139,7 @@ func TestAnAppendIsNotAcknowledgedByARestoredServer(t *testing.T) {
 
 // The bucket is away. The wait says why, and its end with the store allows for a restore.
 func TestAWaitForTheBucketSaysWhyItLastsAndWhatARestoreDrops(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		bucket, o := kit.WithBucket()
 		bucket.SetScript(kit.Away)

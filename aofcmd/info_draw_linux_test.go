@@ -56,6 +56,7 @@ func (c *cli) onTerminal(width uint16, environment []string, args ...string) str
 }
 
 func TestInfoDrawsOnATerminal(t *testing.T) {
+	t.Parallel()
 	c := paced(t, start, 10)
 	for _, args := range [][]string{{"info"}, {"info", "orders"}} {
 		if got := c.onTerminal(60, nil, args...); !strings.Contains(got, "\x1b[31m███") {

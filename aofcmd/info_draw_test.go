@@ -19,6 +19,7 @@ func widest(text string) (n int) {
 }
 
 func TestInfoDrawsHowMuchIsInWhichTier(t *testing.T) {
+	t.Parallel()
 	var b bytes.Buffer
 	tiers := []tierBytes{{aof.TierHot, 64 << 20}, {aof.TierWarm, 1}, {aof.TierCold, 64 << 20}}
 	screen{width: 50}.drawTiers(&b, tiers...)
@@ -45,6 +46,7 @@ cold  ░░░░░░░░░░░░                64.0 MiB   50 %
 }
 
 func TestInfoDrawsWhereTheRecordsOfAStreamAre(t *testing.T) {
+	t.Parallel()
 	parts := []aof.PlaceInfo{
 		{First: 11, Last: 30, Tier: aof.TierCold}, {First: 31, Last: 40, Tier: aof.TierWarm}, {First: 41, Last: 41}, {First: 42, Last: 50, Tier: aof.TierHot},
 	}
@@ -72,6 +74,7 @@ seq 11  ░░░░░░░░░░░░░░░░░░░░▓▓▓▓
 }
 
 func TestBenchDrawsHowLongOperationsTook(t *testing.T) {
+	t.Parallel()
 	raw, many := &latencies{}, &latencies{}
 	raw.addMany(100*time.Microsecond, 800)
 	raw.addMany(time.Millisecond, 200)
@@ -98,6 +101,7 @@ append, 64 writers                                          █
 
 // Scripts read what goes into a pipe: there it is as it was.
 func TestNothingIsDrawnIntoAPipe(t *testing.T) {
+	t.Parallel()
 	c := paced(t, start, 10)
 	for _, args := range [][]string{{"info"}, {"info", "orders"}} {
 		if out := c.ok(args...); strings.ContainsAny(out, "█\x1b") || !strings.HasPrefix(out, "stream") {

@@ -17,6 +17,7 @@ import (
 
 // Without a stream it is the store that is shown, and what waits in it, by how old the next one is.
 func TestInfoOfTheStoreTellsWhatWaits(t *testing.T) {
+	t.Parallel()
 	c := paced(t, time.Now().Add(-50*time.Hour), 3)
 	c.ok("seal", "--hot-only")
 	got := decode[storeReport](t, c.ok("info", "--json"))
@@ -31,6 +32,7 @@ func TestInfoOfTheStoreTellsWhatWaits(t *testing.T) {
 
 // Of a full store the streams are named that keep room from coming back, as its error does.
 func TestInfoOfTheStoreNamesWhoHoldsOnToRoom(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	hot := c.file("hot.toml", "hot_only = true\nhot_file_size = \"1MiB\"\nhot_budget = \"8MiB\"\n")
 	c.okPipe("1\n", "append", "audit", "--config", hot)
@@ -59,6 +61,7 @@ func TestInfoOfTheStoreNamesWhoHoldsOnToRoom(t *testing.T) {
 
 // What is in no bucket yet waits for one that was used before, whoever looks.
 func TestInfoOfAStoreWhoseBucketIsLeftOut(t *testing.T) {
+	t.Parallel()
 	c, _ := frozen(t)
 	before := decode[storeReport](t, c.ok("info", "--json"))
 	before.Queues.Seal = wire.Queue{} // the last file may have been completed since
@@ -100,6 +103,7 @@ func TestInfoOfAStoreWhoseBucketIsLeftOut(t *testing.T) {
 // What waits to be uploaded is packs. Records of the open file are in none, and would be
 // lost with the disk all the same.
 func TestInfoTellsWhatTheBucketDoesNotHave(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	if got := decode[storeReport](t, c.ok("info", "--json")); got.OnlyHere != nil {
 		t.Errorf("there is no bucket: %d", *got.OnlyHere)
@@ -129,6 +133,7 @@ func TestInfoTellsWhatTheBucketDoesNotHave(t *testing.T) {
 
 // What a deletion has still to rewrite is told before that is due, in packs and bytes.
 func TestInfoOfTheStoreTellsWhatIsStillToBeCleared(t *testing.T) {
+	t.Parallel()
 	c := warmed(t)
 	c.wantText(c.ok("info"), "\nto clear   none\n")
 	c.ok("rm", "trickle")

@@ -38,6 +38,7 @@ func paced(t *testing.T, start time.Time, records int) *cli {
 var start = time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
 
 func TestInfoTellsWhenTheRecordsCameAndHowFast(t *testing.T) {
+	t.Parallel()
 	c := paced(t, start, 10)
 	c.ok("trim", "orders", "--before", "5")
 	got := decode[infoReport](t, c.ok("info", "orders", "--json"))
@@ -63,6 +64,7 @@ func TestInfoTellsWhenTheRecordsCameAndHowFast(t *testing.T) {
 
 // Where no time lies between there is no rate, and none is made up.
 func TestInfoInventsNoRate(t *testing.T) {
+	t.Parallel()
 	empty := decode[infoReport](t, paced(t, start, 0).ok("info", "orders", "--json"))
 	if empty.FirstTime != nil || empty.LastTime != nil || empty.RecordRate != nil || empty.ByteRate != nil {
 		t.Errorf("an empty stream: %+v", empty.paceReport)
@@ -87,6 +89,7 @@ func TestInfoInventsNoRate(t *testing.T) {
 }
 
 func TestInfoBesideARunningProgramClaimsNoLag(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.hold()
 	if got := decode[infoReport](t, c.run("info", "orders", "--json").stdout); got.Lag != nil || got.LastTime == nil {
@@ -98,6 +101,7 @@ func TestInfoBesideARunningProgramClaimsNoLag(t *testing.T) {
 }
 
 func TestInfoOfAStreamWhoseFirstRecordIsDamaged(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("the-needle\nwhole\n", "append", "orders")
 	path, at := c.find("the-needle")
@@ -112,6 +116,7 @@ func TestInfoOfAStreamWhoseFirstRecordIsDamaged(t *testing.T) {
 }
 
 func TestRatesAreWrittenWithThreeDigits(t *testing.T) {
+	t.Parallel()
 	for v, want := range map[float64]string{0.001234: "0.00123", 1: "1", 12.345: "12.3", 99.9: "99.9", 123456.7: "123457"} {
 		if got := rateText(v); got != want {
 			t.Errorf("%v is written %s, want %s", v, got, want)
@@ -120,6 +125,7 @@ func TestRatesAreWrittenWithThreeDigits(t *testing.T) {
 }
 
 func TestInfoShowsTheLimits(t *testing.T) {
+	t.Parallel()
 	c := paced(t, start, 1)
 	c.wantText(c.ok("info", "orders"), "\nlimits    none (settings)\n")
 	c.wantText(c.ok("info", "orders", "--retention-bytes", "1GiB"), "\nlimits    1GiB (settings)\n")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestASecondOpenerIsToldWhoHoldsTheStore(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	holder := c.hold()
 	pid := fmt.Sprint(holder.cmd.Process.Pid)
@@ -26,6 +27,7 @@ func TestASecondOpenerIsToldWhoHoldsTheStore(t *testing.T) {
 
 // That a program uses the store is no news, and changes nothing of what is shown.
 func TestLookingWorksBesideARunningProgram(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.hold()
 	for _, row := range []struct {
@@ -48,6 +50,7 @@ func TestLookingWorksBesideARunningProgram(t *testing.T) {
 }
 
 func TestTheLockGoesWithItsHolder(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	c := ten(t)
 	c.hold().signal(syscall.SIGKILL)
@@ -58,6 +61,7 @@ func TestTheLockGoesWithItsHolder(t *testing.T) {
 }
 
 func TestEveryValidNameIsAStreamAndNeverAPath(t *testing.T) {
+	t.Parallel()
 	c := &cli{t: t, dir: filepath.Join(t.TempDir(), "deep", "er", "store")}
 	if err := os.MkdirAll(filepath.Dir(c.dir), 0o700); err != nil {
 		t.Fatal(err)
@@ -90,6 +94,7 @@ func TestEveryValidNameIsAStreamAndNeverAPath(t *testing.T) {
 }
 
 func TestInvalidNamesAreUsage(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for _, verb := range [][]string{{"append"}, {"cat"}, {"info"}, {"segments"}, {"verify"}, {"trim", "--before", "1"}, {"rm"}} {
 		for name, want := range map[string]string{
@@ -106,6 +111,7 @@ func TestInvalidNamesAreUsage(t *testing.T) {
 }
 
 func TestForeignFilesAreLeftAlone(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	var foreign []string
 	for _, dir := range c.directories() {
@@ -151,6 +157,7 @@ func (c *cli) directories() []string {
 }
 
 func TestADirectoryOfOtherThingsIsNoStore(t *testing.T) {
+	t.Parallel()
 	c := &cli{t: t, dir: t.TempDir()}
 	letter := filepath.Join(c.dir, "letter.txt")
 	if err := os.WriteFile(letter, []byte("dear"), 0o600); err != nil {
@@ -167,6 +174,7 @@ func TestADirectoryOfOtherThingsIsNoStore(t *testing.T) {
 
 // Whoever names no place is told where a store was made, once, and so is who may have misspelt it. So is who makes a token where no store is.
 func TestANewStoreIsNoSurprise(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	here := t.TempDir()
 	run := func(dir string, args ...string) result {

@@ -65,6 +65,7 @@ func decided(t *testing.T) *cli {
 }
 
 func TestJournalDumpShowsEveryDecision(t *testing.T) {
+	t.Parallel()
 	c := decided(t)
 	c.goldenDump("journal-dump", c.ok("journal", "dump"))
 	text := c.ok("journal", "dump", "--json")
@@ -88,6 +89,7 @@ func TestJournalDumpShowsEveryDecision(t *testing.T) {
 
 // Kinds of all tiers are shown, and all that was decided adds up, beside a running program too.
 func TestJournalOfAllTiersAddsUp(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	bucket := filepath.Join(t.TempDir(), "bucket")
 	c.okPipe(lines(700), "append", "orders", "--hot-file-size", "16KiB")
@@ -119,6 +121,7 @@ func TestJournalOfAllTiersAddsUp(t *testing.T) {
 
 // A store whose oldest files were given up begins with a snapshot, and what follows gives the newest one.
 func TestJournalCheckSaysWhatItFound(t *testing.T) {
+	t.Parallel()
 	c := layered(t)
 	text := c.ok("journal", "check")
 	for _, says := range []string{
@@ -140,6 +143,7 @@ func TestJournalCheckSaysWhatItFound(t *testing.T) {
 }
 
 func TestJournalCheckFindsWhatDoesNotAddUp(t *testing.T) {
+	t.Parallel()
 	c := layered(t)
 	sealed, open := c.takeApart(aof.FileSealed), c.takeApart(aof.FileOpen)
 	control := open.ofKind(2)
@@ -183,6 +187,7 @@ func TestJournalCheckFindsWhatDoesNotAddUp(t *testing.T) {
 }
 
 func TestJournalRefusesWhatItDoesNotKnow(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.fails(exitUsage, []string{"aof journal wants dump|check"}, "journal")
 	c.fails(exitUsage, []string{"aof journal knows no dmp", "did you mean aof journal dump?"}, "journal", "dmp")

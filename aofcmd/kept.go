@@ -98,7 +98,7 @@ func printKept(ctx context.Context, a *app, all []aof.Kept, stream string) error
 			continue
 		}
 		found = true
-		cat := &app{in: a.in, out: a.out, err: a.err, clock: a.clock}
+		cat := &app{env: a.env, in: a.in, out: a.out, err: a.err, clock: a.clock}
 		args := []string{"cat", "--read-only", "--dir", filepath.Join(a.dir, k.Dir)}
 		if a.json {
 			args = append(args, "--format=json")

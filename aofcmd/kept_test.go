@@ -52,6 +52,7 @@ func (c *cli) keep(records ...string) string {
 }
 
 func TestKeptListsPrintsAndAppendsAgain(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("first\n", "append", "a")
 	c.wantText(c.ok("kept"), "nothing is kept")
@@ -78,6 +79,7 @@ func TestKeptListsPrintsAndAppendsAgain(t *testing.T) {
 }
 
 func TestAFollowerAppendsWhatItKeptAtTheLeader(t *testing.T) {
+	t.Parallel()
 	c, leader := newCLI(t), newCLI(t)
 	c.keep("a8", "b1", "a9")
 	c.fails(exitUsage, []string{"--server"}, "kept", "append")
@@ -96,6 +98,7 @@ func TestAFollowerAppendsWhatItKeptAtTheLeader(t *testing.T) {
 }
 
 func TestKeptRecordsThatTheirWriterSentAgainAreNotAppendedUnasked(t *testing.T) {
+	t.Parallel()
 	for what, want := range map[string]string{"skip": "a8\na8\na9\n", "append": "a8\na8\na8\na9\n"} {
 		c := newCLI(t)
 		c.okPipe("1\n2\n3\n4\n5\n6\n7\n8\na8\n", "append", "a")
@@ -112,6 +115,7 @@ func TestKeptRecordsThatTheirWriterSentAgainAreNotAppendedUnasked(t *testing.T) 
 
 // Half a transfer must not be appended, nor skipped.
 func TestAKeptCommitIsAppendedWholeAndOnce(t *testing.T) {
+	t.Parallel()
 	for sentAgain, want := range map[string]string{"a8\n": "a8\na8\na9\na8\n", "a8\na9\n": "a8\na9\na8\n"} {
 		c := newCLI(t)
 		c.okPipe("1\n2\n3\n4\n5\n6\n7\n"+sentAgain, "append", "a")
@@ -131,6 +135,7 @@ func TestAKeptCommitIsAppendedWholeAndOnce(t *testing.T) {
 
 // The senders bring these records again, also if they come only after the command.
 func TestKeptRecordsThatCameBySendingAreLeftOut(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("first\n", "append", "a")
 	c.keep("_+_+a1+b1", "a2+b2", "_", "a3", "_+a4")
@@ -154,6 +159,7 @@ func (m meddled) AppendBatch(ctx context.Context, b *aof.Batch) (aof.Seq, error)
 // The answer to one append is lost. Its request arrives before the command is repeated, or after the repeated command
 // has looked at the stream. Another client appends meanwhile, and two kept records are equal.
 func TestKeptRecordsAreAppendedOnceWhateverInterrupts(t *testing.T) {
+	t.Parallel()
 	records := []string{"a8", "b1", "a8", "a9"}
 	for round := range 6 {
 		c, s := &cli{t: t, dir: t.TempDir()}, aoftest.Memory(t, nil)

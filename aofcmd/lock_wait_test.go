@@ -41,7 +41,7 @@ func appendAfter(t *testing.T, whom string, happen func(), args ...string) {
 	t.Helper()
 	var out strings.Builder
 	heard := &waitedFor{end: sync.OnceFunc(happen)}
-	code := Run(append([]string{"append", "orders", "--lock-wait", "1m"}, args...), strings.NewReader("two\nthree\n"), &out, heard)
+	code := runIn(t, nil, append([]string{"append", "orders", "--lock-wait", "1m"}, args...), strings.NewReader("two\nthree\n"), &out, heard)
 	if code != exitDone || !strings.Contains(out.String(), "2 records are durable, seq 2 to 3") {
 		t.Errorf("exit code %d: %s", code, &out)
 	}
@@ -74,6 +74,7 @@ func lockedStore(t *testing.T) (dir string, store *aof.Store) {
 }
 
 func TestAnAppendWaitsUntilTheStoreIsFree(t *testing.T) {
+	t.Parallel()
 	dir, store := lockedStore(t)
 	appendAfter(t, dir+" is in use by", func() {
 		if err := store.Close(); err != nil {
@@ -84,6 +85,7 @@ func TestAnAppendWaitsUntilTheStoreIsFree(t *testing.T) {
 
 // A server that is starting has the lock before it runs verbs. Nothing of the input is lost meanwhile.
 func TestAnAppendWaitsUntilTheProgramRunsIt(t *testing.T) {
+	t.Parallel()
 	dir, store := lockedStore(t)
 	appendAfter(t, dir+" is in use by", func() {
 		verbs, err := ServeLocal(store, dir)
@@ -97,6 +99,7 @@ func TestAnAppendWaitsUntilTheProgramRunsIt(t *testing.T) {
 
 // A program that ends breaks off the connections that it has not answered yet. Nothing has happened then, and the store is about to be free.
 func TestAnAppendWaitsForAProgramThatBreaksOff(t *testing.T) {
+	t.Parallel()
 	dir, store := lockedStore(t)
 	l, _, err := conns.ListenSocket(dir)
 	if err != nil {
@@ -123,6 +126,7 @@ func TestAnAppendWaitsForAProgramThatBreaksOff(t *testing.T) {
 }
 
 func TestAnAppendWaitsForAServerThatIsDown(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // it is there at once
 	if err != nil {
@@ -132,7 +136,7 @@ func TestAnAppendWaitsForAServerThatIsDown(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv(tokenVariable, "append:orders")
+	setenv(t, tokenVariable, "append:orders")
 	appendAfter(t, "http://"+address+" cannot be reached", func() {
 		l, err := net.Listen("tcp", address) //nolint:noctx // it is there at once
 		if err != nil {
@@ -147,6 +151,7 @@ func TestAnAppendWaitsForAServerThatIsDown(t *testing.T) {
 
 // A server may answer, and be gone again when it is to run the verb.
 func TestAnAppendWaitsForAServerThatComesAndGoes(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	var asked atomic.Int32
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -159,9 +164,9 @@ func TestAnAppendWaitsForAServerThatComesAndGoes(t *testing.T) {
 		f.server.Config.Handler.ServeHTTP(w, r)
 	}))
 	t.Cleanup(s.Close)
-	t.Setenv(tokenVariable, "append:orders")
+	setenv(t, tokenVariable, "append:orders")
 	var out, errs strings.Builder
-	if code := Run([]string{"append", "orders", "--lock-wait", "1m", "--server", s.URL}, strings.NewReader("two\n"), &out, &errs); code != exitDone || !strings.Contains(out.String(), "1 record is durable, seq 2") {
+	if code := runIn(t, nil, []string{"append", "orders", "--lock-wait", "1m", "--server", s.URL}, strings.NewReader("two\n"), &out, &errs); code != exitDone || !strings.Contains(out.String(), "1 record is durable, seq 2") {
 		t.Errorf("exit code %d: %s%s", code, &out, &errs)
 	}
 }
@@ -200,6 +205,7 @@ func TestAServerSaysAtOnceThatItWaitsForTheLock(t *testing.T) {
 }
 
 func TestWhoWaitedInVainIsToldOfALongerWait(t *testing.T) {
+	t.Parallel()
 	dir, _ := lockedStore(t)
 	c := &cli{t: t, dir: dir}
 	c.fails(exitUnavailable, []string{"wait longer with --lock-wait, stop that program, or look"}, "seal", "--lock-wait", "1ms")
@@ -211,6 +217,7 @@ func TestWhoWaitedInVainIsToldOfALongerWait(t *testing.T) {
 
 // A program of an older version knows no such flag.
 func TestTheWaitIsNoBusinessOfTheProgramThatRunsTheVerb(t *testing.T) {
+	t.Parallel()
 	var sent []string
 	f := newFar(t, func(_ context.Context, cmd *aofhttp.Command) int { sent = cmd.Args; return exitDone })
 	if r := run(t, f.url, "admin", "", "seal", "--lock-wait", "1m", "--json"); r.code != exitDone || slices.Contains(sent, "--lock-wait") || !slices.Contains(sent, "--json") {

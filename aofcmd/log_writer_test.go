@@ -11,6 +11,7 @@ import (
 
 // Who does not read keeps nobody waiting, and hears later how much is missing.
 func TestNobodyWaitsForAReader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r, pipe := io.Pipe()
 		w := newAsideWriter(pipe)
@@ -48,6 +49,7 @@ func TestNobodyWaitsForAReader(t *testing.T) {
 
 // An end waits for a moment only, and what cannot be written fails nothing.
 func TestAnEndWaitsForNobody(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r, pipe := io.Pipe()
 		w, began := newAsideWriter(pipe), time.Now()

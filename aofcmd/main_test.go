@@ -31,7 +31,12 @@ var update = flag.Bool("update", false, "write the golden files anew")
 var program string
 
 func TestMain(m *testing.M) {
+	// These tests mostly wait for processes. A -parallel on the command line still takes precedence.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		panic(err)
+	}
 	flag.Parse()
+	testsize.RelaxGC()
 	defaultLockWait, quietWait = 0, 0              // that a store is locked is told at once
 	if err := os.Setenv("TZ", "UTC"); err != nil { // by which times are shown
 		panic(err)
@@ -149,9 +154,8 @@ func (c *cli) pipe(stdin string, args ...string) result {
 	if c.server != "" {
 		where = map[string]string{"AOF_DIR": "", serverVariable: c.server, tokenVariable: c.token}
 	}
-	setForCommands(c.t, where)
 	var stdout, stderr bytes.Buffer
-	code := Run(args, strings.NewReader(stdin), &stdout, &stderr)
+	code := runIn(c.t, where, args, strings.NewReader(stdin), &stdout, &stderr)
 	return result{stdout.String(), stderr.String(), code}
 }
 

@@ -28,6 +28,7 @@ func untroff(page string) string {
 }
 
 func TestEveryVerbHasAPageThatSaysWhatItsHelpSays(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	dir := filepath.Join(t.TempDir(), "man", "man1")
 	report := decode[manReport](t, c.ok("man", dir, "--json"))
@@ -63,6 +64,7 @@ func TestEveryVerbHasAPageThatSaysWhatItsHelpSays(t *testing.T) {
 }
 
 func TestNothingInTheTextIsTakenForARequest(t *testing.T) {
+	t.Parallel()
 	for text, want := range map[string]string{
 		".aof is a file": `\&.aof is a file`,
 		"'quoted'":       `\(aqquoted\(aq`,
@@ -80,6 +82,7 @@ func TestNothingInTheTextIsTakenForARequest(t *testing.T) {
 }
 
 func TestGroffHasNothingToSayAboutThePages(t *testing.T) {
+	t.Parallel()
 	groff, err := exec.LookPath("groff")
 	if err != nil {
 		t.Skip("there is no groff here")
@@ -95,6 +98,7 @@ func TestGroffHasNothingToSayAboutThePages(t *testing.T) {
 }
 
 func TestADirectoryWherePagesCannotBeWrittenIsSaid(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.fails(exitIO, []string{"make the directory of the pages"}, "man", c.file("file", "")+"/man1")
 }

@@ -14,6 +14,7 @@ import (
 
 // One damaged record is listed, taken from a backup, and given up where none has it; all others are in the bucket meanwhile.
 func TestMendRepairsOrGivesUp(t *testing.T) {
+	t.Parallel()
 	c := layered(t)
 	backup, bucket := filepath.Join(t.TempDir(), "backup"), fileURL(t.TempDir())
 	c.ok("backup", backup)
@@ -54,6 +55,7 @@ func TestMendRepairsOrGivesUp(t *testing.T) {
 }
 
 func TestTheBucketAndReadersKnowWhatWasGivenUp(t *testing.T) {
+	t.Parallel()
 	c, bucket := layered(t), fileURL(t.TempDir())
 	sealed := c.takeApart(aof.FileSealed)
 	c.flip(sealed.path, sealed.ofKind(1)[2].off+frameHeaderBytes+5*recordHeaderBytes)
@@ -64,6 +66,7 @@ func TestTheBucketAndReadersKnowWhatWasGivenUp(t *testing.T) {
 }
 
 func TestMendFailsWhileASnapshotIsDamaged(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("a\n", "append", "s")
 	c.ok("seal")
@@ -78,6 +81,7 @@ func TestMendFailsWhileASnapshotIsDamaged(t *testing.T) {
 
 // Records whose only object is gone are listed as well, taken from a backup, and given up where none has them.
 func TestMendLooksIntoTheBucket(t *testing.T) {
+	t.Parallel()
 	for _, mended := range []bool{true, false} {
 		c := layered(t)
 		backup, dir := filepath.Join(t.TempDir(), "backup"), t.TempDir()
@@ -143,6 +147,7 @@ func (c *cli) harmPack(dir string) string {
 
 // Whatever only lists finds the damage that nobody has noted yet, and changes nothing. No more is given up than was agreed to.
 func TestMendSaysFirstWhatIsMissing(t *testing.T) {
+	t.Parallel()
 	c, _, records := annAndBob(t)
 	backup := c.backedUp()
 	c.okPipe("more\n", "append", "bob", "--hot-only") // or a pack may have the record
@@ -162,6 +167,7 @@ func TestMendSaysFirstWhatIsMissing(t *testing.T) {
 
 // A pack that is younger than the backup, and damaged both on the disk and in the bucket, is made again of the backup's records.
 func TestMendRefillsAPackWithoutAnIntactCopy(t *testing.T) {
+	t.Parallel()
 	for _, tier := range []string{"local", "all"} {
 		c, bucket, records := annAndBob(t)
 		c.ok("upload")
@@ -181,6 +187,7 @@ func TestMendRefillsAPackWithoutAnIntactCopy(t *testing.T) {
 
 // The verb ends when a damaged object is whole again, and says so.
 func TestMendWaitsForTheBucket(t *testing.T) {
+	t.Parallel()
 	c, bucket, _ := annAndBob(t)
 	c.ok("upload")
 	backup := c.backedUp()
@@ -191,6 +198,7 @@ func TestMendWaitsForTheBucket(t *testing.T) {
 
 // Forgetting says which records of others it gives up, before and afterwards, and a backup still mends them.
 func TestForgetNamesWhatItGivesUp(t *testing.T) {
+	t.Parallel()
 	c, _, records := annAndBob(t)
 	backup := c.backedUp()
 	c.okPipe("more\n", "append", "bob", "--hot-only") // or a pack may have the record
@@ -212,6 +220,7 @@ func TestForgetNamesWhatItGivesUp(t *testing.T) {
 
 // An incomplete restore names the records of an object that is gone, and does not count them.
 func TestAnIncompleteRestoreNamesWhatIsLost(t *testing.T) {
+	t.Parallel()
 	c, bucket, _ := annAndBob(t)
 	c.ok("upload")
 	c.okPipe("more\n", "append", "bob")
@@ -226,6 +235,7 @@ func TestAnIncompleteRestoreNamesWhatIsLost(t *testing.T) {
 
 // An object that is still gone stays the store's until its records are given up, so it can be put back later.
 func TestMendKeepsAnObjectThatIsStillGone(t *testing.T) {
+	t.Parallel()
 	for name, before := range map[string]bool{"gone before the restore": true, "gone after it": false} {
 		t.Run(name, func(t *testing.T) {
 			c, bucket, records := annAndBob(t)
@@ -260,6 +270,7 @@ func TestMendKeepsAnObjectThatIsStillGone(t *testing.T) {
 
 // The restored store counts the records of an object that is gone as missing. Each way out ends that.
 func TestAStoreKnowsWhatAnIncompleteRestoreLacked(t *testing.T) {
+	t.Parallel()
 	type scene struct {
 		*cli
 		bucket, backup string
@@ -323,6 +334,7 @@ func TestAStoreKnowsWhatAnIncompleteRestoreLacked(t *testing.T) {
 }
 
 func TestGivingUpLeavesNoDamagedObjectUnmentioned(t *testing.T) {
+	t.Parallel()
 	c, bucket, _ := annAndBob(t)
 	c.ok("upload")
 	c.harmPack(filepath.Join(bucket, "packs"))
@@ -332,6 +344,7 @@ func TestGivingUpLeavesNoDamagedObjectUnmentioned(t *testing.T) {
 }
 
 func TestGivingUpFailsIfAPackCannotBeRepaired(t *testing.T) {
+	t.Parallel()
 	c, _, _ := annAndBob(t)
 	c.must(os.Remove(filepath.Join(c.dir, settings.FileName))) // the store gets no bucket
 	c.ok("forget", "ann")                                      // the journal files go
@@ -343,6 +356,7 @@ func TestGivingUpFailsIfAPackCannotBeRepaired(t *testing.T) {
 }
 
 func TestARefusalToGiveUpLetsAnObjectBePutBack(t *testing.T) {
+	t.Parallel()
 	first, bucket, records := annAndBob(t)
 	first.ok("upload")
 	c := newCLI(t)
@@ -381,6 +395,7 @@ func withDamagedPack(t *testing.T) (c *cli, bucket, records string) {
 }
 
 func TestMendListsAndSparesAnObjectThatTheServerHasMet(t *testing.T) {
+	t.Parallel()
 	c, putBack := withDamagedObject(t)
 	c.serve("--listen", "none")
 	c.fails(exitDamage, []string{"corrupt"}, "cat", "ann") // nobody reads bob
@@ -393,6 +408,7 @@ func TestMendListsAndSparesAnObjectThatTheServerHasMet(t *testing.T) {
 }
 
 func TestARefusalToGiveUpSparesTheObjectOfADamagedPack(t *testing.T) {
+	t.Parallel()
 	c, bucket, records := withDamagedPack(t)
 	putBack := c.harmObject(bucket)
 	c.fails(exitDamage, []string{"nothing was given up"}, "mend", "--give-up", "--at-most", "0")
@@ -403,6 +419,7 @@ func TestARefusalToGiveUpSparesTheObjectOfADamagedPack(t *testing.T) {
 }
 
 func TestMendFailsIfADamagedPackNeedsABucketThatIsAway(t *testing.T) {
+	t.Parallel()
 	c, bucket, _ := withDamagedPack(t)
 	for _, cold := range []string{"none", fileURL(filepath.Join(bucket, "away"))} {
 		for _, args := range []string{"mend", "mend --give-up", "mend --give-up --at-most 0"} {
@@ -417,6 +434,7 @@ func TestMendFailsIfADamagedPackNeedsABucketThatIsAway(t *testing.T) {
 }
 
 func TestMendListsADamagedPackWhoseObjectIsGoneBesideAServer(t *testing.T) {
+	t.Parallel()
 	c, bucket, _ := withDamagedPack(t)
 	c.must(os.Remove(c.harmPack(filepath.Join(bucket, "packs"))))
 	c.serve("--listen", "none")

@@ -10,6 +10,7 @@ import (
 
 // Who follows a stream in a pipe goes with the reader, also if nothing comes any more, and is in nobody's way until then.
 func TestAFollowerEndsWithItsReader(t *testing.T) {
+	t.Parallel()
 	for _, mode := range [][]string{nil, {"--read-only"}, {"--read-only=false"}} {
 		c := ten(t)
 		p := c.start(append([]string{"cat", "orders", "-f", "--last", "1", "--cursor"}, mode...)...)
@@ -34,6 +35,7 @@ func TestAFollowerEndsWithItsReader(t *testing.T) {
 
 // A program that has the store open is followed without being asked whether it may be.
 func TestAFollowerNeedsNoLock(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.writing(&aof.Options{HotFileSize: aof.MinHotFileSize}, func(*aof.Stream) {
 		if r := c.run("cat", "orders", "-f", "--last", "1", "--limit", "1"); r.code != exitDone || r.stdout != "10\n" {

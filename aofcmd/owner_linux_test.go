@@ -74,6 +74,7 @@ func strangers(t *testing.T, dir string) (names []string) {
 
 // The runbook has people trim a store as root, and start its program again.
 func TestWhatRootDoesKeepsNobodyOutOfTheirStore(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	bucket, home := filepath.Join(t.TempDir(), "bucket"), filepath.Join(t.TempDir(), "home")
 	c.serves(bucket, home)
@@ -122,6 +123,7 @@ func TestWhatRootDoesKeepsNobodyOutOfTheirStore(t *testing.T) {
 
 // Root tries a bucket, and then gives its directory to the service.
 func TestAProbeByRootKeepsNobodyOutOfTheBucket(t *testing.T) {
+	t.Parallel()
 	c, bucket := newCLI(t), filepath.Join(t.TempDir(), "bucket")
 	c.serves()
 	if r := c.run("probe", fileURL(bucket)); r.code != exitDone || !strings.Contains(r.stderr, "sudo -u USER aof probe") {
@@ -138,6 +140,7 @@ func TestAProbeByRootKeepsNobodyOutOfTheBucket(t *testing.T) {
 
 // A server that may not read one of its files says which, and not that the port is in the way.
 func TestAServerNamesTheFileThatItMayNotRead(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.serves()
 	tokens := filepath.Join(t.TempDir(), "tokens.toml")
@@ -150,6 +153,7 @@ func TestAServerNamesTheFileThatItMayNotRead(t *testing.T) {
 
 // Backups are mostly made by root, and the program whose store it was has to open them.
 func TestABackupByRootIsForWhoseStoreItIs(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.serves()
 	if r := c.as(service, "one\n", "append", "orders"); r.code != exitDone {
@@ -201,6 +205,7 @@ func TestABackupByRootIsForWhoseStoreItIs(t *testing.T) {
 
 // What keeps root from writing to somebody's store is told as it is: on a read-only disk another user is no help.
 func TestRootIsToldOfAReadOnlyDisk(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.serves()
 	if r := c.as(service, "one\n", "append", "orders"); r.code != exitDone {
@@ -212,6 +217,7 @@ func TestRootIsToldOfAReadOnlyDisk(t *testing.T) {
 
 // Who finds files of others in their store is told which, and what to do.
 func TestFilesOfOthersAreNamed(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.serves()
 	if r := c.as(service, "one\n", "append", "orders"); r.code != exitDone {
@@ -235,6 +241,7 @@ func TestFilesOfOthersAreNamed(t *testing.T) {
 
 // A bucket in a directory is no matter of credentials.
 func TestFilesOfOthersInABucketAreNamed(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	bucket := filepath.Join(t.TempDir(), "bucket")
 	c.serves(bucket)
@@ -257,6 +264,7 @@ func TestFilesOfOthersInABucketAreNamed(t *testing.T) {
 
 // Somebody else may follow a stream whose store lets a group read, and cannot change it.
 func TestAGroupReadsAStore(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.serves()
 	const readers = 4321
@@ -285,6 +293,7 @@ func TestAGroupReadsAStore(t *testing.T) {
 
 // Free bytes are no help where a disk has as many files as it can have.
 func TestADiskWithoutInodesIsNotToldToHaveTooFewBytes(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.mount("none", "tmpfs", 0, "size=64m,nr_inodes=4")
 	c.wantFailure(c.pipe("one\n", "append", "orders"), exitIO, "as many files as it can have", "`df -i`")

@@ -74,6 +74,7 @@ func newPair(t *testing.T, flags ...string) (one, two *served, both *cli, bucket
 
 // The lease and the drain outlast the test, so only a lease that is given back at once lets the other machine lead.
 func TestALeaderThatIsStoppedHandsOverBeforeItDrains(t *testing.T) {
+	t.Parallel()
 	one, two, both, _ := newPair(t, "--lease", "1h", "--drain", "1h", "--upload-every", "1h")
 	two.answers(http.StatusOK, "GET", "/readyz")
 	both.okPipe("2\n", "append", "s")
@@ -88,6 +89,7 @@ func TestALeaderThatIsStoppedHandsOverBeforeItDrains(t *testing.T) {
 }
 
 func TestALeaderThatHasHungFollowsAndLeadsAgainInTheSameProcess(t *testing.T) {
+	t.Parallel()
 	one, two, both, _ := newPair(t)
 	reader := both.start("cat", "s", "-f", "--in-bucket")
 	reads := func(want string) {
@@ -119,6 +121,7 @@ func TestALeaderThatHasHungFollowsAndLeadsAgainInTheSameProcess(t *testing.T) {
 }
 
 func TestNoVerbChangesTheDirectoryOfAMachineThatDoesNotLead(t *testing.T) {
+	t.Parallel()
 	one, two, _, bucket := newPair(t, "--lease", "1h")
 	changes := [][]string{{"append", "s"}, {"trim", "s", "--before", "2"}, {"rm", "s"}, {"upload"}, {"forget", "s"}}
 	refused := func(c *cli, says string, flags ...string) {
@@ -149,6 +152,7 @@ func TestNoVerbChangesTheDirectoryOfAMachineThatDoesNotLead(t *testing.T) {
 }
 
 func TestSettingsThatMakeNoPairAreRefused(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	cold := "--cold=" + fileURL(t.TempDir())
 	for says, flags := range map[string][]string{

@@ -20,6 +20,7 @@ func withLengths(records ...string) string {
 }
 
 func TestRecordsOfAnyBytesGoThroughAppendAndCat(t *testing.T) {
+	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	records := []string{"", "\n", "a\nb\n", "\x00\x00\x00\x01", "\xff\xfe", strings.Repeat("long ", 200_000)}
 	for range 500 {
@@ -50,6 +51,7 @@ func TestRecordsOfAnyBytesGoThroughAppendAndCat(t *testing.T) {
 }
 
 func TestPrefixedInputThatIsCutKeepsWhatCameBefore(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct {
 		name, input, problem, skip string
 		kept                       []string
@@ -79,6 +81,7 @@ func TestPrefixedInputThatIsCutKeepsWhatCameBefore(t *testing.T) {
 }
 
 func TestALengthOverTheLimitIsRefusedWithItsOffset(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	limit := strings.Repeat("x", aof.DefaultMaxRecord)
 	c.okPipe(withLengths(limit), "append", "limit", "--length-prefixed")
@@ -95,6 +98,7 @@ func TestALengthOverTheLimitIsRefusedWithItsOffset(t *testing.T) {
 // Each file is cut for itself: a file that ends inside a record does not take the
 // beginning of the next.
 func TestAPrefixedFileEndsItsLastRecord(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	a, b := c.file("a", withLengths("one", "two")[:12]), c.file("b", withLengths("three"))
 	r := c.run("append", "s", "--length-prefixed", b, a, b)

@@ -14,6 +14,7 @@ import (
 )
 
 func TestAProbeSaysWhatABucketAllows(t *testing.T) {
+	t.Parallel()
 	c, dir := newCLI(t), filepath.Join(t.TempDir(), "bucket")
 	c.golden("probe", c.run("probe", fileURL(dir)).stdout)
 	if r := decode[probeReport](t, c.run("probe", fileURL(dir), "--json").stdout); !r.OK || !r.Write || !r.Read || !r.IfAbsent || !r.IfMatch || !r.Checksum || !r.Delete || r.Step != "" || r.URL != fileURL(dir) {
@@ -26,6 +27,7 @@ func TestAProbeSaysWhatABucketAllows(t *testing.T) {
 
 // A bucket in which a deleted object keeps its key can be used, and whoever probes it hears what to mind.
 func TestAProbeOfABucketThatKeepsVersions(t *testing.T) {
+	t.Parallel()
 	all := object.Probe{Write: true, Read: true, IfAbsent: true, IfMatch: true, Checksum: true, Delete: true, MarksCount: true}
 	var out, stderr bytes.Buffer
 	a := &app{out: &out, err: &stderr, json: true}
@@ -40,6 +42,7 @@ func TestAProbeOfABucketThatKeepsVersions(t *testing.T) {
 // A server that is not there, a place where nothing can be, and a URL that is none are
 // told apart.
 func TestAProbeThatFindsNoBucket(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.fails(exitUnavailable, []string{"the bucket cannot be opened"}, "probe", fileURL(c.file("bucket", "no directory")))
 	c.fails(exitUsage, []string{`"s4" is no kind of URL`, "file:///directory or s3://bucket/prefix"}, "probe", "s4://b")
@@ -51,6 +54,7 @@ func TestAProbeThatFindsNoBucket(t *testing.T) {
 // Who tries a bucket of S3 for the first time has no credentials yet, and is told so, and
 // not that the ones there are may not write.
 func TestABucketWithoutCredentials(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	url := "s3://bucket/p?endpoint=http://127.0.0.1:1"
 	without := func(args ...string) result {
@@ -86,6 +90,7 @@ func (c *cli) keyed(args ...string) *exec.Cmd {
 // what it says is turned into what to do: by probe, which names the step, and by every
 // verb that needs the bucket. What is on the disk goes on.
 func TestWhatAServerRefusesIsSaidWithAdvice(t *testing.T) {
+	t.Parallel()
 	for code, advice := range map[string]string{
 		"AccessDenied":         "the credentials may not write here: allow it (s3:PutObject)",
 		"InvalidAccessKeyId":   "the server does not know this access key",

@@ -41,6 +41,7 @@ func (c *cli) embed(o *aof.Options) *aof.Store {
 
 // Each verb does and prints the same, and exits in the same way, whether the store is closed, served, or open in some other program.
 func TestVerbsAreTheSameBesideAProgram(t *testing.T) {
+	t.Parallel()
 	alone, served, embedded := newCLI(t), newCLI(t), newCLI(t)
 	served.serve("--listen", "none")
 	away := newCLI(t).serve("--remote-admin").away()
@@ -99,6 +100,7 @@ func TestVerbsAreTheSameBesideAProgram(t *testing.T) {
 
 // The verb has the bucket of the program, and hears what happens to its store, although the program listens as well.
 func TestAnUploadBesideAProgramWithEventsOfItsOwn(t *testing.T) {
+	t.Parallel()
 	c, bucket := newCLI(t), objecttest.NewMemory()
 	var heard atomic.Int64
 	c.embed(&aof.Options{Cold: bucket, UploadEvery: aof.Forever, OnEvent: func(e aof.Event) {
@@ -113,6 +115,7 @@ func TestAnUploadBesideAProgramWithEventsOfItsOwn(t *testing.T) {
 }
 
 func TestAnInterruptedVerbBesideAServerSaysHowFarItCame(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.serve("--listen", "none")
 	cmd := c.command("append", "orders")
@@ -145,6 +148,7 @@ func TestAnInterruptedVerbBesideAServerSaysHowFarItCame(t *testing.T) {
 }
 
 func TestAVerbSaysWhatTheServerCannotChange(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve("--listen", "none")
 	c.okPipe("x", "append", "orders")
@@ -161,6 +165,7 @@ func TestAVerbSaysWhatTheServerCannotChange(t *testing.T) {
 
 // A program is restarted with the URL of an empty bucket, and goes on. What it is told beside its work has it take that, and all is there again.
 func TestARunningProgramTakesANewBucket(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	former, next := "file://"+t.TempDir(), "file://"+t.TempDir()
 	s := c.serve("--cold", former, "--upload-every", "none")

@@ -121,14 +121,15 @@ func (p *proxied) appendBits(grants string, bits []bit, flags ...string) result 
 	})
 	defer writer.Wait()
 	defer in.Close()
-	p.t.Setenv(tokenVariable, grants)
+	setenv(p.t, tokenVariable, grants)
 	var out, errs bytes.Buffer
-	code := Run(append([]string{"append", "orders", "--server", p.url.String()}, flags...), in, &out, &errs)
+	code := runIn(p.t, nil, append([]string{"append", "orders", "--server", p.url.String()}, flags...), in, &out, &errs)
 	return result{out.String(), strings.ReplaceAll(errs.String(), p.url.String(), "URL"), code}
 }
 
 // The verbs append and cat need no command of the server, no right but their own, and no place among the followers unless they follow.
 func TestAppendAndCatNeedOnlyTheRoutes(t *testing.T) {
+	t.Parallel()
 	p := newProxied(t, ordersOf(t, nil, "1"), nil)
 	follower, err := http.NewRequestWithContext(t.Context(), http.MethodGet, p.url.String()+"/v1/streams/orders/records?follow=true", http.NoBody)
 	if err != nil {
@@ -169,6 +170,7 @@ func TestAppendAndCatNeedOnlyTheRoutes(t *testing.T) {
 
 // A batch whose answer was lost is sent again if it cannot be there twice. Otherwise the command that is named is refused if it is there.
 func TestAnAppendWhoseAnswerIsLost(t *testing.T) {
+	t.Parallel()
 	const named = "go on with the same input, which is refused if these records are there after all: `aof append orders --server URL --lock-wait 1m --skip 1 --expect-next "
 	for name, row := range map[string]struct {
 		arrives, shared bool
@@ -204,6 +206,7 @@ func TestAnAppendWhoseAnswerIsLost(t *testing.T) {
 
 // A server that does not come back is not waited for longer than --lock-wait says while records are in doubt.
 func TestAnAppendInDoubtEnds(t *testing.T) {
+	t.Parallel()
 	p := newProxied(t, ordersOf(t, nil, "0"), func(_ *proxied, _ int, w http.ResponseWriter, _ *http.Request) bool {
 		w.WriteHeader(http.StatusGatewayTimeout)
 		return true
@@ -214,6 +217,7 @@ func TestAnAppendInDoubtEnds(t *testing.T) {
 
 // Nothing is appended behind a gap, whether others append too or not.
 func TestAnAppendStopsAtAStoreThatWentBack(t *testing.T) {
+	t.Parallel()
 	for _, others := range [][]string{nil, {"x"}} {
 		p := newProxied(t, ordersOf(t, nil, "0"), func(p *proxied, n int, w http.ResponseWriter, r *http.Request) bool {
 			p.handler.Load().ServeHTTP(w, r)
@@ -235,6 +239,7 @@ func TestAnAppendStopsAtAStoreThatWentBack(t *testing.T) {
 
 // A store that went back to before the stream was made is not taken for one in which that was deleted, whether more input comes or not.
 func TestAnAppendWhoseStreamIsGone(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct {
 		deleted bool
 		more    string
@@ -261,6 +266,7 @@ func TestAnAppendWhoseStreamIsGone(t *testing.T) {
 
 // A connection that is closed without an answer, or in the middle of one, is not the end of the records.
 func TestCatOfAServerThatHangsUp(t *testing.T) {
+	t.Parallel()
 	p := newProxied(t, ordersOf(t, nil, "1"), nil)
 	for _, begins := range []string{"", "HTTP/1.1 200 OK\r\nContent-Type: " + wire.TypeItems + "\r\nContent-Length: 9\r\nAof-Cursor: " + p.store.End().String() + "\r\n\r\n"} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -309,7 +315,7 @@ func takesLittle(_ *proxied, _ int, w http.ResponseWriter, r *http.Request) bool
 // follows is a follower of a new log that a test takes from step to step.
 func (p *proxied) follows(grants, text string) (*cli, *stepped) {
 	p.t.Helper()
-	p.t.Setenv(tokenVariable, grants)
+	setenv(p.t, tokenVariable, grants)
 	c := &cli{t: p.t, dir: filepath.Join(p.t.TempDir(), "none")}
 	log := filepath.Join(p.t.TempDir(), "web.log")
 	c.must(os.WriteFile(log, []byte(text), 0o600))
@@ -320,6 +326,7 @@ func (p *proxied) follows(grants, text string) (*cli, *stepped) {
 
 // What is too much for a proxy goes in smaller batches. A line that the store would take is not left out for it.
 func TestAProxyThatTakesLittle(t *testing.T) {
+	t.Parallel()
 	p := newProxied(t, ordersOf(t, nil), takesLittle)
 	text, long := strings.Repeat("a line\n", 500), strings.Repeat("x", 2000)+"\n"
 	r := run(t, p.url, "append:orders", text+long, "append", "orders")
@@ -339,6 +346,7 @@ func TestAProxyThatTakesLittle(t *testing.T) {
 
 // The server says how long a record may be, and a follower leaves out a longer line.
 func TestARecordThatIsTooLongForAServer(t *testing.T) {
+	t.Parallel()
 	p := newProxied(t, ordersOf(t, &aof.Options{MaxRecord: 1 << 10}), nil)
 	text := "1\n2\n" + strings.Repeat("3", 2<<10) + "\n4\n"
 	(&cli{t: t}).wantFailure(run(t, p.url, "append:orders", text, "append", "orders"), exitUsage, "line 3 is over the limit of 1 KiB", "2 records are durable")
@@ -350,6 +358,7 @@ func TestARecordThatIsTooLongForAServer(t *testing.T) {
 
 // A token that may not read is enough to send lines, and those of a stream that was deleted do not come back.
 func TestAFollowerThatMayNotRead(t *testing.T) {
+	t.Parallel()
 	p := newProxied(t, ordersOf(t, nil), nil)
 	c, s := p.follows("append:web,create:web", "1\n2\n")
 	c.sends(s)
@@ -362,6 +371,7 @@ func TestAFollowerThatMayNotRead(t *testing.T) {
 
 // A store that wants appends to wait for room has the command wait, as it has its own program.
 func TestAnAppendWaitsForRoomWhereTheStoreWantsIt(t *testing.T) {
+	t.Parallel()
 	for policy, want := range map[aof.WhenFull]int{aof.FailWhenFull: exitIO, aof.WaitWhenFull: exitDone} {
 		p := newProxied(t, ordersOf(t, &aof.Options{WhenFull: policy}), func(_ *proxied, n int, w http.ResponseWriter, _ *http.Request) bool {
 			if n == 1 {

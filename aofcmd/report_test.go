@@ -33,6 +33,7 @@ func (c *cli) into(device, stdin string, args ...string) result {
 // Whoever is told of a failure repeats the command: so a change is none because its report cannot be written. A new verb
 // takes its place here, or among those that change no store.
 func TestAChangeIsNoFailureBecauseItsReportCannotBeWritten(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	bucket := fileURL(t.TempDir())
 	tried := []string{
@@ -79,12 +80,14 @@ func TestAChangeIsNoFailureBecauseItsReportCannotBeWritten(t *testing.T) {
 
 // An archive that nobody has stored to its end is no backup.
 func TestABackupIsNoneIfItsReaderLeaves(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.wantFailure(c.leave("backup", "-"), exitIO, "there is no backup")
 }
 
 // Nor does anybody learn that all is well because the output has gone or is full.
 func TestDamageIsToldWhateverBecomesOfTheReport(t *testing.T) {
+	t.Parallel()
 	c := layered(t)
 	path, at := c.find("one of orders")
 	c.write(path, at, []byte("?"))
@@ -93,6 +96,7 @@ func TestDamageIsToldWhateverBecomesOfTheReport(t *testing.T) {
 }
 
 func TestWhatFailsBehindAChangeIsANote(t *testing.T) {
+	t.Parallel()
 	closing := fmt.Errorf("close: %w", syscall.EIO)
 	for _, row := range []struct {
 		done, writes bool
@@ -108,6 +112,7 @@ func TestWhatFailsBehindAChangeIsANote(t *testing.T) {
 
 // A signal ends the wait for a change that was accepted, and closing the store waits for it nevertheless.
 func TestAChangeThatWasAcceptedIsNotToldToBeNone(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(&signalError{syscall.SIGINT})
 	var stderr strings.Builder

@@ -46,6 +46,7 @@ func bucketWithStreams(t *testing.T) (dir, url string) {
 }
 
 func TestRestoreMakesAStoreFromItsBucket(t *testing.T) {
+	t.Parallel()
 	_, url := bucketWithStreams(t)
 	c := newCLI(t)
 	r := c.run("restore", "--from", url, "--dry-run")
@@ -82,6 +83,7 @@ func TestRestoreMakesAStoreFromItsBucket(t *testing.T) {
 
 // A bucket has neither settings nor tokens, and nobody notices that before clients are refused.
 func TestRestoreSaysWhatIsNotInTheBucket(t *testing.T) {
+	t.Parallel()
 	_, url := bucketWithStreams(t)
 	const settings, tokens = "not in the bucket: aof.toml", "not in the bucket: tokens.toml"
 	if said := newCLI(t).ok("restore", "--from", url); !strings.Contains(said, settings) || !strings.Contains(said, tokens) {
@@ -99,6 +101,7 @@ func TestRestoreSaysWhatIsNotInTheBucket(t *testing.T) {
 }
 
 func TestRestoreSaysWhatIsWrongAndWhatToDo(t *testing.T) {
+	t.Parallel()
 	bucket, url := bucketWithStreams(t)
 	empty, none := t.TempDir(), filepath.Join(t.TempDir(), "none")
 	for name, row := range map[string]struct {
@@ -139,6 +142,7 @@ func TestRestoreSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 
 // Where the disk is full the advice is about the restore, and true: the same one succeeds once there is room.
 func TestARestoreOntoAFullDisk(t *testing.T) {
+	t.Parallel()
 	_, url := bucketWithStreams(t)
 	disk := memfs.New(1)
 	restore := func(free int64) (int, string) {

@@ -21,6 +21,7 @@ func sealed(t *testing.T) *cli {
 }
 
 func TestRetentionIsSetShownPlannedAndRun(t *testing.T) {
+	t.Parallel()
 	c := sealed(t)
 	show := func(args ...string) string {
 		return strings.Join(strings.Fields(c.ok(append([]string{"retention"}, args...)...)), " ")
@@ -89,6 +90,7 @@ func TestRetentionIsSetShownPlannedAndRun(t *testing.T) {
 
 // What is due at once is held, and trimmed when it is confirmed.
 func TestRetentionThatIsHeldIsSaidToBe(t *testing.T) {
+	t.Parallel()
 	c := sealed(t)
 	const age = "--retention-age=1ms"
 	if got := strings.Join(strings.Fields(c.ok("retention", "plan", age)), " "); !strings.Contains(got, " age held 0 records, 0 B, would be trimmed held: 30 of 30 records,") {
@@ -109,6 +111,7 @@ func TestRetentionThatIsHeldIsSaidToBe(t *testing.T) {
 }
 
 func TestRetentionIsRefusedWithAdvice(t *testing.T) {
+	t.Parallel()
 	c := sealed(t)
 	for _, tt := range []struct {
 		code int
@@ -152,6 +155,7 @@ func TestRetentionIsRefusedWithAdvice(t *testing.T) {
 
 // Limits on the command line take what a dry run says, for once: also beside a program that has others.
 func TestARunTakesWhatItsDryRunSays(t *testing.T) {
+	t.Parallel()
 	everywhere(t, sealed, func(t *testing.T, c *cli) {
 		args := []string{"retention", "run", "--json", "--retention-records", "12"}
 		want, got := decode[retentionReport](t, c.dry(args...)), decode[retentionReport](t, c.ok(args...))
@@ -171,6 +175,7 @@ func TestARunTakesWhatItsDryRunSays(t *testing.T) {
 
 // A server says by itself what it was started with.
 func TestTheLimitsOfAServerAreShown(t *testing.T) {
+	t.Parallel()
 	c := sealed(t)
 	c.serve("--listen", "none", "--retention-records", "21")
 	if got := strings.Join(strings.Fields(c.ok("retention", "show", "orders")), " "); !strings.HasSuffix(got, "orders settings none none 21") {
@@ -180,6 +185,7 @@ func TestTheLimitsOfAServerAreShown(t *testing.T) {
 
 // The limits that a program was opened with are in its memory alone.
 func TestBesideAProgramItIsSaidWhoseLimitsAreShown(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	s, err := aof.Open(t.Context(), c.dir, &aof.Options{Retention: aof.Retention{MaxRecords: 1}})
 	if err != nil {
@@ -197,6 +203,7 @@ func TestBesideAProgramItIsSaidWhoseLimitsAreShown(t *testing.T) {
 
 // Whoever types 0 may mean that nothing is to be kept.
 func TestALimitOfNothingIsSaidToKeepEverything(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	for _, args := range [][]string{{"--dry-run"}, nil} {
 		if r := c.run(append([]string{"retention", "set", "orders", "--max-age", "0"}, args...)...); r.code != exitDone || !strings.Contains(r.stderr, "0 is no limit: the stream keeps everything") {
@@ -211,6 +218,7 @@ var cameLine = regexp.MustCompile(`they were accepted from [-\d]+ [:\d]+ UTC to 
 
 // Whoever asks first what would go is told, and nothing goes.
 func TestADryRunRemovesNothing(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("one\ntwo\nthree\n", "append", "orders")
 	for _, row := range []struct{ args, want string }{
@@ -234,6 +242,7 @@ func TestADryRunRemovesNothing(t *testing.T) {
 
 // Whoever sets an age that would take most of a stream is told so, and nothing is gone: in a store that nobody has open, and beside a server.
 func TestAnAgeThatWouldTakeMostTakesNothing(t *testing.T) {
+	t.Parallel()
 	for name, served := range map[string]bool{"alone": false, "served": true} {
 		t.Run(name, func(t *testing.T) {
 			c := newCLI(t)

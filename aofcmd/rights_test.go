@@ -31,6 +31,7 @@ func allBut(lacks aofhttp.Right) string {
 // Each route and each verb needs the right that its row has, whatever else the caller may do. The refusal is the same whether the stream exists or
 // not. Those that are about many streams leave out the others.
 func TestTheTableOfRights(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	verbs := map[string]aofhttp.Right{
 		"append NAME": aofhttp.Append, "append NAME --expect-next 1": aofhttp.Append, "cat NAME": aofhttp.Read, "cat NAME orders": aofhttp.Read,
@@ -117,6 +118,7 @@ func (f *far) ask(grants string, route aofhttp.Route, stream, query string) (sta
 
 // Package cobra keeps what completes a flag for as long as the process runs.
 func TestAVerbFromElsewhereRegistersNoCompletions(t *testing.T) {
+	t.Parallel()
 	for a, want := range map[*app]bool{{}: true, {open: newFar(t, nil).store}: false} {
 		a.args = []string{cobra.ShellCompRequestCmd, "x"}
 		if _, has := a.rootCommand().GetFlagCompletionFunc("dir"); has != want {
@@ -126,6 +128,7 @@ func TestAVerbFromElsewhereRegistersNoCompletions(t *testing.T) {
 }
 
 func TestNoErrorRepeatsTheQueryOfAURL(t *testing.T) {
+	t.Parallel()
 	for _, line := range []string{"config --cold s3://b/p?secret-key=hush", "config --cold b/p?secret-key=hush", "probe s3://b/p?secret-key=hush", "ls --server https://b/?token=hush"} {
 		var out strings.Builder
 		if code := Run(strings.Fields(line), nil, &out, &out); code != exitUsage || strings.Contains(out.String(), "hush") {

@@ -10,6 +10,7 @@ import (
 
 // Each command is a process of its own: what it removes has gone when it ends, and not when somebody appends again.
 func TestTheRoomOfWhatIsRemovedComesBack(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	small := []string{"--hot-file-size", "1MiB"}
 	text := strings.Repeat(strings.Repeat("x", 1023)+"\n", 5<<10)
@@ -32,6 +33,7 @@ func TestTheRoomOfWhatIsRemovedComesBack(t *testing.T) {
 
 // Nobody can trim a store that an append has for itself: who waits there for room is told what for.
 func TestAnAppendThatWaitsForRoomSaysSo(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	cmd := c.command("append", "orders", "--hot-only", "--hot-file-size", "1MiB", "--hot-budget", "6MiB", "--when-full", "wait")
 	cmd.Stdin = strings.NewReader(strings.Repeat(strings.Repeat("x", 1023)+"\n", 10<<10))

@@ -10,6 +10,7 @@ import (
 
 // What a server answers about files, packs and work has the names that --json has, so that a script may ask either.
 func TestRoutesUseTheNamesOfTheCommand(t *testing.T) {
+	t.Parallel()
 	for _, pair := range []struct{ route, verb any }{
 		{wire.Sealed{}, sealReport{}},
 		{wire.Uploaded{}, uploadReport{}},

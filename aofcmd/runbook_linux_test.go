@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -59,6 +61,7 @@ var situations = map[string][]situation{
 
 // Each section of the runbook has a situation, and each of its commands is typed in one. The commands are taken from the page.
 func TestTheRunbookEndsEachSituation(t *testing.T) {
+	t.Parallel()
 	book := readRunbook(t)
 	for heading := range situations {
 		if book[heading] == nil {
@@ -70,29 +73,31 @@ func TestTheRunbookEndsEachSituation(t *testing.T) {
 			t.Errorf("the section %q has no situation", heading)
 		}
 		for _, s := range situations[heading] {
-			over := false
 			t.Run(heading+"/"+s.name, func(t *testing.T) {
+				t.Parallel()
 				s.play(newOnCall(t, book, part))
-				over = true
+				part.played.Add(1)
 			})
-			part.partly = part.partly || !over
 		}
 	}
-	for heading, part := range book {
-		for _, command := range part.commands {
-			if !part.typed[command] && !part.partly {
-				t.Errorf("no situation types this of the section %q: %s", heading, command)
+	t.Cleanup(func() { // runs after the parallel subtests
+		for heading, part := range book {
+			partly := int(part.played.Load()) < len(situations[heading])
+			for _, command := range part.commands {
+				if _, typed := part.typed.Load(command); !typed && !partly {
+					t.Errorf("no situation types this of the section %q: %s", heading, command)
+				}
 			}
 		}
-	}
+	})
 }
 
 // runbookPart is a section of the runbook.
 type runbookPart struct {
-	text     string   // its sentences and the comments in its blocks, on one line
-	commands []string // the lines of its blocks, and the commands in its sentences
-	typed    map[string]bool
-	partly   bool // a situation of it was not played to its end: some need root, and -run leaves out others
+	text     string       // its sentences and the comments in its blocks, on one line
+	commands []string     // the lines of its blocks, and the commands in its sentences
+	typed    sync.Map     // the commands that a situation has typed
+	played   atomic.Int32 // situations that were played to their end: some need root, and -run leaves out others
 }
 
 var (
@@ -116,7 +121,7 @@ func readRunbook(t *testing.T) map[string]*runbookPart {
 	book := map[string]*runbookPart{}
 	for section := range strings.SplitSeq(strings.TrimPrefix(string(page), "# "), "\n## ") {
 		heading, text, _ := strings.Cut(section, "\n")
-		part := &runbookPart{text: strings.Join(strings.Fields(codeBlock.ReplaceAllString(text, "")), " "), typed: map[string]bool{}}
+		part := &runbookPart{text: strings.Join(strings.Fields(codeBlock.ReplaceAllString(text, "")), " ")}
 		for _, line := range shown(text) {
 			command, comment, _ := strings.Cut(line, " # ")
 			part.text += " " + comment
@@ -174,7 +179,7 @@ func (o *onCall) other(path string) *cli { return &cli{t: o.t, dir: o.at(path)} 
 func (o *onCall) uses(bucket string) {
 	o.bucket = o.at(bucket)
 	o.must(os.MkdirAll(o.bucket, 0o700))
-	o.t.Setenv("AOF_COLD", fileURL(o.bucket))
+	setenv(o.t, "AOF_COLD", fileURL(o.bucket))
 }
 
 // puts says what is typed in place of words of the page, such as SEQ.
@@ -199,7 +204,7 @@ func (o *onCall) take(part *runbookPart, begins string) string {
 	if len(found) != 1 {
 		o.t.Fatalf("these commands of the section begin with %q: %q", begins, found)
 	}
-	part.typed[found[0]] = true
+	part.typed.Store(found[0], true)
 	return found[0]
 }
 
@@ -243,8 +248,8 @@ func (o *onCall) types(begins string, more ...string) string {
 // begin starts the program as `aof serve`. Where a situation calls embed instead, it is one that calls ServeLocal.
 func (o *onCall) begin(flags ...string) {
 	o.t.Helper()
-	o.part.typed["aof serve"] = true
-	o.service = o.serve(append(flags, "--cold", cmp.Or(os.Getenv("AOF_COLD"), "none"))...)
+	o.part.typed.Store("aof serve", true)
+	o.service = o.serve(append(flags, "--cold", cmp.Or(getenv(o.t, "AOF_COLD"), "none"))...)
 }
 
 // stop is what the page means by "stop the program".

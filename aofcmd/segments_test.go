@@ -61,6 +61,7 @@ func (c *cli) recycle() {
 // The rows add up to what somebody finds who walks through the directory without
 // knowing what it is.
 func TestSegmentsAddUpToWhatTheDirectoryTakes(t *testing.T) {
+	t.Parallel()
 	c := recycled(t)
 	for _, name := range []string{"notes.txt", "journal/x.aof", "snapshot/old", "aof.toml"} {
 		if err := os.WriteFile(filepath.Join(c.dir, name), []byte("# text\n"), 0o600); err != nil {
@@ -130,6 +131,7 @@ func TestSegmentsAddUpToWhatTheDirectoryTakes(t *testing.T) {
 // What is said to be free is needed by nobody: the store goes on without it. What stands ready for appends is not free,
 // whatever size the files of the journal have in the settings. How many of each there are depends on when the store was closed.
 func TestNobodyMissesAFreeFile(t *testing.T) {
+	t.Parallel()
 	c := recycled(t)
 	report := decode[segmentsReport](t, c.ok("segments", "--json"))
 	free := 0
@@ -154,6 +156,7 @@ func TestNobodyMissesAFreeFile(t *testing.T) {
 }
 
 func TestFilesAreToldByTheirNames(t *testing.T) {
+	t.Parallel()
 	for name, want := range map[string]string{
 		"journal/0000000000000001.aof":       "free",
 		"journal/0000000000000001.aof.tmp":   "leftover",
@@ -186,6 +189,7 @@ func TestFilesAreToldByTheirNames(t *testing.T) {
 
 // A store behind a symbolic link is walked like any other.
 func TestSegmentsOfAStoreBehindALink(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(c.dir, link); err != nil {

@@ -94,7 +94,7 @@ func (s *sender) choose(names []string) error {
 	if !strings.Contains(s.url, "://") {
 		return usagef("for example: aof send https://centre.example:4637 sales", "%s is no URL of a server", quoteName(s.url))
 	}
-	s.far = &app{tokenFile: s.app.tokenFile}
+	s.far = &app{env: s.app.env, tokenFile: s.app.tokenFile}
 	if err := parseServers(s.far, s.url); err != nil {
 		if f, is := errors.AsType[*failure](err); is {
 			f.do = strings.Replace(f.do, "--server", "aof send", 1)
@@ -172,7 +172,7 @@ func stopSending(a *app, v *aof.View, spellings ...string) error {
 
 // token reads the secret anew for each request, because its file may get another one while send runs.
 func (s *sender) token(context.Context) (string, error) {
-	now := &app{tokenFile: s.far.tokenFile}
+	now := &app{env: s.far.env, tokenFile: s.far.tokenFile}
 	err := now.readSecret()
 	return now.secret, err
 }

@@ -9,6 +9,7 @@ import (
 )
 
 func TestVerbsSpareTheCursorsOfSenders(t *testing.T) {
+	t.Parallel()
 	s := newShop(t)
 	s.ok(s.sending("--once")...)
 	centre, name := s.centre.c, aof.SendersStream
@@ -37,6 +38,7 @@ func TestVerbsSpareTheCursorsOfSenders(t *testing.T) {
 }
 
 func TestAPlanNamesTheRecordsThatAreNotSent(t *testing.T) {
+	t.Parallel()
 	s := newShop(t)
 	s.ok(s.sending("--once")...)
 	s.sell("sales", "c\nd\n")

@@ -64,6 +64,7 @@ func (s *shop) centreGets(stream string, seq aof.Seq) {
 }
 
 func TestSendOnceSendsWhatIsNewAndBothEndsSayHowFar(t *testing.T) {
+	t.Parallel()
 	s := newShop(t)
 	s.sell("debug", "x\n")
 	once := s.sending("sal*", "--prefix", "7/", "--once")
@@ -86,6 +87,7 @@ func TestSendOnceSendsWhatIsNewAndBothEndsSayHowFar(t *testing.T) {
 }
 
 func TestAProgramStartsAndSellsWhileSendRuns(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	s := newShop(t)
 	verb := s.start(s.sending("--json")...)
@@ -106,6 +108,7 @@ func TestAProgramStartsAndSellsWhileSendRuns(t *testing.T) {
 }
 
 func TestStopEndsSendAndLetsRetentionTrim(t *testing.T) {
+	t.Parallel()
 	s := newShop(t)
 	verb := s.start(s.sending()...)
 	s.centreGets("sales", 2)
@@ -152,6 +155,7 @@ func TestRecordsAreKeptForAServerThatWasNeverReached(t *testing.T) {
 }
 
 func TestAServerWithoutItsBucketIsNotCalledUnreachable(t *testing.T) {
+	t.Parallel()
 	s := &sender{url: "https://centre", far: &app{}}
 	f := classify(s.explain(fmt.Errorf("%w: %w: no route", aof.ErrUnavailable, senders.ErrNotInBucket)))
 	if f.code != exitUnavailable || f.what != "https://centre has the records, and its bucket does not: no route" {
@@ -161,6 +165,7 @@ func TestAServerWithoutItsBucketIsNotCalledUnreachable(t *testing.T) {
 
 // The specifier %d needs systemd 251, and an older one refuses the whole unit. LoadCredential needs only 247.
 func TestTheUnitForSendNamesItsTokenAsOlderVersionsOfSystemdDo(t *testing.T) {
+	t.Parallel()
 	unit, err := os.ReadFile("../ops/systemd/aof-send.service")
 	if err != nil || !strings.Contains(string(unit), "--token-file ${CREDENTIALS_DIRECTORY}/token\n") {
 		t.Errorf("%v, and the unit is:\n%s", err, unit)
@@ -168,6 +173,7 @@ func TestTheUnitForSendNamesItsTokenAsOlderVersionsOfSystemdDo(t *testing.T) {
 }
 
 func TestBothEndsNameGapsAndPartedHistories(t *testing.T) {
+	t.Parallel()
 	s := newShop(t)
 	s.ok("trim", "sales", "--before", "2")
 	twin := &shop{cli: newCLI(t), centre: s.centre, token: s.token}
@@ -190,6 +196,7 @@ func TestBothEndsNameGapsAndPartedHistories(t *testing.T) {
 }
 
 func TestAStreamWithoutARightIsNamedAndTheOthersAreSent(t *testing.T) {
+	t.Parallel()
 	s := &shop{cli: newCLI(t), token: filepath.Join(t.TempDir(), "token")}
 	centre := newCLI(t)
 	secret := centre.run("token", "create", "till", "--allow", "append:sales", "--allow", "create:sales").stdout
@@ -205,6 +212,7 @@ func TestAStreamWithoutARightIsNamedAndTheOthersAreSent(t *testing.T) {
 }
 
 func TestSendReadsRecordsThatAreOnlyInTheBucketOfTheSender(t *testing.T) {
+	t.Parallel()
 	s, bucket := newShop(t), fileURL(t.TempDir())
 	s.run("upload", "--cold", bucket)
 	s.cli = newCLI(t)
@@ -217,6 +225,7 @@ func TestSendReadsRecordsThatAreOnlyInTheBucketOfTheSender(t *testing.T) {
 }
 
 func TestSendRefusesMistakes(t *testing.T) {
+	t.Parallel()
 	s := newShop(t)
 	s.fails(exitUsage, []string{"no URL"}, "send", "sales")
 	s.fails(exitUsage, []string{"first argument"}, "send", "--server", s.centre.URL)
@@ -229,6 +238,7 @@ func TestSendRefusesMistakes(t *testing.T) {
 }
 
 func TestSendSaysThatItIsTheServerWhichIsFullOrTooOld(t *testing.T) {
+	t.Parallel()
 	s := newShop(t)
 	s.fails(exitUnavailable, []string{"too old", "--stop"}, "send", s.centre.URL+"/v1", "--token-file", s.token)
 	full := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

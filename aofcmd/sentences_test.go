@@ -14,6 +14,7 @@ import (
 // An error says what happened in one line and what to do in the next, in sentences that can be read once: none is a chain of clauses. This looks
 // at all texts in calls of usagef and in what and do, wherever these are set.
 func TestErrorsAreNoChainsOfClauses(t *testing.T) {
+	t.Parallel()
 	files, err := os.ReadDir(".")
 	if err != nil {
 		t.Fatal(err)

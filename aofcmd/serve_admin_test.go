@@ -7,6 +7,7 @@ import (
 
 // `aof serve` shows how the store is, and lets administrators change that, on its address only if that was said.
 func TestAServerIsLookedAfterOverHTTP(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve("--remote-admin")
 	s.gives(201, "POST", "/v1/streams/orders/records?create=true", "a")

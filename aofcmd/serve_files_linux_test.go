@@ -13,6 +13,7 @@ import (
 
 // Many follow a server that may have few files open. The store has what it needs, and those who append get in, on the address and on the socket.
 func TestFollowersLeaveFilesForAppends(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	like := c.command("serve", "--json", "--listen", "127.0.0.1:0")
 	cmd := exec.CommandContext(t.Context(), "sh", append([]string{"-c", `ulimit -n 100; exec "$0" "$@"`}, like.Args...)...)

@@ -17,6 +17,7 @@ import (
 
 // A terminal that is stopped takes nothing, as a pipe that is full.
 func TestAServerServesWhateverBecomesOfItsOutput(t *testing.T) {
+	t.Parallel()
 	pipe := func(t *testing.T) (r, w *os.File) {
 		r, w, err := os.Pipe()
 		if err != nil {
@@ -99,6 +100,7 @@ func TestCertificatesAsPeopleHaveThem(t *testing.T) {
 }
 
 func TestTheHelpOfBenchHasItsFlagsAlone(t *testing.T) {
+	t.Parallel()
 	if help := newCLI(t).ok("bench", "-h"); strings.Contains(help, "--listen") || !strings.Contains(help, "--hot-file-size SIZE") {
 		t.Error(help)
 	}

@@ -31,6 +31,7 @@ func (c *cli) activated(address string, args ...string) result {
 
 // The address that counts is the one that is served, and not the setting that systemd's socket replaces.
 func TestASocketOfSystemdIsNotServedOpenToOthers(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.serve("--listen", "none") // has the store: so whoever would serve it on a socket ends too, and says that
 	c.wantFailure(c.activated("0.0.0.0:0", "--lock-wait", "1ms"), exitUsage, "plain text", "--tls-cert")

@@ -163,6 +163,7 @@ func (c *cli) holds(want []string) {
 }
 
 func TestAKilledServerLosesNothingThatItAnswered(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve()
 	enough := make(chan struct{})
@@ -173,6 +174,7 @@ func TestAKilledServerLosesNothingThatItAnswered(t *testing.T) {
 }
 
 func TestAServerEndsWellUnderLoad(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve()
 	s.gives(201, "PUT", "/v1/streams/quiet", "")
@@ -203,6 +205,7 @@ func TestAServerEndsWellUnderLoad(t *testing.T) {
 }
 
 func TestTheOwnersSocketNeedsNoToken(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.dir = filepath.Join(c.dir, strings.Repeat("long", 30)) // longer than the path of a socket may be
 	c.serve("--listen", "none")
@@ -226,6 +229,7 @@ func TestTheOwnersSocketNeedsNoToken(t *testing.T) {
 }
 
 func TestTokensAreMadeAndRevoked(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("", "append", "orders") // there is a store
 	logs := strings.TrimSpace(c.ok("token", "create", "logs", "--allow", "append:logs.*", "--allow", "create:logs.*", "--expires", "90d"))
@@ -261,6 +265,7 @@ func TestTokensAreMadeAndRevoked(t *testing.T) {
 }
 
 func TestGuestsAreOnThisMachine(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve("--guests")
 	s.gives(201, "POST", "/v1/streams/a/records?create=true", "a")
@@ -297,6 +302,7 @@ func TestGuestsAreOnThisMachine(t *testing.T) {
 }
 
 func TestAServerHasMetricsAndKeepsDeletionsToItsOwner(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve("--metrics-streams", "a*")
 	s.gives(201, "POST", "/v1/streams/a/records?create=true", "a")
@@ -319,6 +325,7 @@ func TestAServerHasMetricsAndKeepsDeletionsToItsOwner(t *testing.T) {
 }
 
 func TestAServerIsNotStartedOpenToOthers(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.fails(exitUsage, []string{"plain text", "--tls-cert"}, "serve", "--listen", ":0")
 	c.fails(exitUsage, []string{"guests"}, "serve", "--listen", "0.0.0.0:0", "--guests")
@@ -331,6 +338,7 @@ func TestAServerIsNotStartedOpenToOthers(t *testing.T) {
 }
 
 func TestASecondServerSaysWhoIsFirst(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve()
 	c.fails(exitUnavailable, []string{"another program listens on " + s.Address + ". Waiting up to 100ms for it"}, "serve", "--listen", s.Address, "--lock-wait", "100ms")
@@ -345,6 +353,7 @@ func TestASecondServerSaysWhoIsFirst(t *testing.T) {
 
 // At boot, a machine may not have its address yet.
 func TestAServerWaitsForItsAddress(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for address, why := range map[string]string{
 		"192.0.2.1:4637":   "this machine does not have the address 192.0.2.1:4637", // nor has any other
@@ -379,6 +388,7 @@ func certificate(t *testing.T, dir, name string, until time.Time) {
 
 // Nobody looks at a certificate until clients refuse it.
 func TestACertificateThatHasToBeRenewedIsLogged(t *testing.T) {
+	t.Parallel()
 	for warning, left := range map[string]time.Duration{"has expired": -time.Minute, "expires soon": 6 * 24 * time.Hour, "": 8 * 24 * time.Hour} {
 		c, dir := newCLI(t), t.TempDir()
 		certificate(t, dir, "here", time.Now().Add(left))
@@ -395,6 +405,7 @@ func TestACertificateThatHasToBeRenewedIsLogged(t *testing.T) {
 
 // A client that refuses the certificate sends no request. The log says so once.
 func TestACertificateThatClientsRefuseIsLogged(t *testing.T) {
+	t.Parallel()
 	c, dir := newCLI(t), t.TempDir()
 	certificate(t, dir, "elsewhere", time.Now().Add(1000*time.Hour))
 	s := c.serve("--tls-cert", filepath.Join(dir, "cert.pem"), "--tls-key", filepath.Join(dir, "key.pem"))
@@ -410,6 +421,7 @@ func TestACertificateThatClientsRefuseIsLogged(t *testing.T) {
 }
 
 func TestACertificateIsRenewedWhileServing(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	dir := t.TempDir()
 	certificate(t, dir, "old", time.Now().Add(time.Hour))
@@ -443,6 +455,7 @@ func TestACertificateIsRenewedWhileServing(t *testing.T) {
 }
 
 func TestAnAppendOverHTTPReportsAsTheCommandDoes(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve()
 	over := decode[wire.Appended](t, s.gives(201, "POST", "/v1/streams/orders/records?create=true", "one"))

@@ -202,7 +202,7 @@ var serverFlags = []string{"server", "token-file", "state"}
 // serverNamed is the URL that a flag or the environment gives, "" for none. A directory that is named by a flag goes before the environment.
 func (a *app) serverNamed(flags *pflag.FlagSet) string {
 	if a.serverURL == "" && !flags.Changed("dir") {
-		return os.Getenv(serverVariable)
+		return a.env.get(serverVariable)
 	}
 	return a.serverURL
 }
@@ -216,7 +216,7 @@ func (a *app) chooseServer(cmd *cobra.Command) (err error) {
 	case cmd.Name() == "kept": // the directory has the records, and the server gets them
 	case a.serverURL != "" && cmd.Flags().Changed("dir"):
 		return usagef("give one of them", "--dir and --server exclude each other: each names a store")
-	case a.serverURL == "" && os.Getenv("AOF_DIR") != "":
+	case a.serverURL == "" && a.env.get("AOF_DIR") != "":
 		return usagef("say which one is meant with --dir or --server, or unset one of them", "AOF_DIR and %s both name a store", serverVariable)
 	}
 	if err = parseServers(a, text); err != nil {
@@ -227,7 +227,7 @@ func (a *app) chooseServer(cmd *cobra.Command) (err error) {
 
 // readSecret reads the secret of the token.
 func (a *app) readSecret() error {
-	if a.secret = strings.TrimSpace(os.Getenv(tokenVariable)); a.tokenFile == "" {
+	if a.secret = strings.TrimSpace(a.env.get(tokenVariable)); a.tokenFile == "" {
 		return nil
 	}
 	info, err := os.Stat(a.tokenFile)

@@ -109,14 +109,15 @@ func (f *far) raw(grants, stdin, line string) result {
 // run is the command itself, with a server.
 func run(t *testing.T, server *url.URL, secret, stdin string, args ...string) result {
 	t.Helper()
-	t.Setenv(tokenVariable, secret)
+	setenv(t, tokenVariable, secret)
 	var out, errs bytes.Buffer
-	code := Run(append(args, "--server", server.String()), strings.NewReader(stdin), &out, &errs)
+	code := runIn(t, nil, append(args, "--server", server.String()), strings.NewReader(stdin), &out, &errs)
 	return result{out.String(), errs.String(), code}
 }
 
 // Verbs that look at the store do so with the settings of the program, whatever those are.
 func TestVerbsLookIntoAStoreWithBudgets(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	store, err := aof.Open(t.Context(), dir, &aof.Options{HotBudget: 100e6, WarmBudget: 50e6})
 	if err != nil {
@@ -146,6 +147,7 @@ func TestVerbsLookIntoAStoreWithBudgets(t *testing.T) {
 
 // With everything but these grants a verb is refused and changes nothing, and with them alone it works.
 func TestRightsOfVerbs(t *testing.T) {
+	t.Parallel()
 	every := []string{"list:*", "read:*", "append:*", "create:*", "trim:*", "delete:*", "metrics", "admin"}
 	for _, row := range []struct {
 		line   string
@@ -193,6 +195,7 @@ func TestRightsOfVerbs(t *testing.T) {
 }
 
 func TestOnlyStreamsThatThereIsARightForAreListed(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	if got := f.raw("list:orders", "", "ls"); got.code != exitDone || !strings.Contains(got.stdout, "orders") || strings.Contains(got.stdout, "secret") {
 		t.Errorf("%+v", got)
@@ -204,6 +207,7 @@ func TestOnlyStreamsThatThereIsARightForAreListed(t *testing.T) {
 
 // Whoever adds a verb and thinks of no other machine has added one that is refused there, whatever the caller may do.
 func TestAVerbWithoutARuleIsRefused(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	root := (&app{}).rootCommand()
 	root.InitDefaultHelpCmd()
@@ -239,6 +243,7 @@ func TestAVerbWithoutARuleIsRefused(t *testing.T) {
 
 // No flag leads to a file of the server's machine.
 func TestNothingTypedElsewhereNamesAFileHere(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	file, there := filepath.Join(f.dir, "aof.toml"), filepath.Join(t.TempDir(), "there")
 	if err := os.WriteFile(file, []byte("a secret"), 0o600); err != nil {
@@ -269,6 +274,7 @@ func TestNothingTypedElsewhereNamesAFileHere(t *testing.T) {
 
 // Each verb that only looks prints the same from another machine as beside the program, but for where the store is.
 func TestVerbsThatLookWorkWithAServer(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	away := c.serve().away()
 	c.okPipe("one\ntwo\nthree\n", "append", "orders")
@@ -286,6 +292,7 @@ func TestVerbsThatLookWorkWithAServer(t *testing.T) {
 
 // Whoever names a server with a certificate as one without is told so.
 func TestAServerThatSpeaksTLS(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()
@@ -299,6 +306,7 @@ func TestAServerThatSpeaksTLS(t *testing.T) {
 
 // Whoever follows a stream goes on behind the last record when the server has been started again, whether it ended well or was killed.
 func TestFollowingOutlivesTheServer(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve()
 	c.okPipe("1\n", "append", "orders")
@@ -324,6 +332,7 @@ func TestFollowingOutlivesTheServer(t *testing.T) {
 
 // Whoever appends from a pipe goes on when a server that ended well has been started again, and each record is there once.
 func TestAppendingOutlivesTheServer(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve()
 	writer := s.away().start("append", "orders")
@@ -357,6 +366,7 @@ func TestAppendingOutlivesTheServer(t *testing.T) {
 
 // Where nothing more is heard of a verb, the last news of it is told, and that it may have done more.
 func TestALostServerSaysWhatIsKnown(t *testing.T) {
+	t.Parallel()
 	var f *far
 	f = newFar(t, func(_ context.Context, c *aofhttp.Command) int {
 		c.News("3 streams are trimmed")
@@ -376,8 +386,9 @@ func (b broken) Write([]byte) (int, error) { return 0, b.err }
 
 // What an output that fails means depends on what was to be written there, wherever the verb runs.
 func TestAnOutputThatFailsWithAServer(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
-	t.Setenv(tokenVariable, "all")
+	setenv(t, tokenVariable, "all")
 	for _, row := range []struct {
 		line string
 		err  error
@@ -391,7 +402,7 @@ func TestAnOutputThatFailsWithAServer(t *testing.T) {
 		{"trim orders --before 2", syscall.ENOSPC, exitDone, "this is done, so do not repeat the command"},
 	} {
 		var errs bytes.Buffer
-		code := Run(append(strings.Fields(row.line), "--server", f.url.String()), strings.NewReader(""), broken{row.err}, &errs)
+		code := runIn(t, nil, append(strings.Fields(row.line), "--server", f.url.String()), strings.NewReader(""), broken{row.err}, &errs)
 		if code != row.code || !strings.Contains(errs.String(), row.says) || row.says == "" && errs.Len() > 0 {
 			t.Errorf("aof %s, and %v: exit code %d: %s", row.line, row.err, code, errs.String())
 		}
@@ -400,6 +411,7 @@ func TestAnOutputThatFailsWithAServer(t *testing.T) {
 
 // What keeps a verb from running where the server is reached, and that nothing has happened.
 func TestWhyAServerRunsNoVerb(t *testing.T) {
+	t.Parallel()
 	server, err := url.Parse("http://127.0.0.1:4637")
 	if err != nil {
 		t.Fatal(err)
@@ -425,6 +437,7 @@ func TestWhyAServerRunsNoVerb(t *testing.T) {
 
 // Whoever loses a right while a verb runs is told so, and how far it came.
 func TestAVerbEndsWithItsRights(t *testing.T) {
+	t.Parallel()
 	f := newFar(t, nil)
 	ctx, refuse := context.WithCancelCause(t.Context())
 	var errs bytes.Buffer

@@ -3,6 +3,7 @@ package aofcmd
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,7 +40,7 @@ func (a *app) changeFlags(cmd *cobra.Command) *cobra.Command {
 
 // resolve gathers the settings. If they do not fit together, it returns them with the error.
 func (a *app) resolve() (*settings.Effective, error) {
-	e, err := settings.Load(a.dir, &a.flags)
+	e, err := settings.Load(a.dir, &a.flags, a.env.get)
 	if err != nil {
 		return nil, settingsFailure(err)
 	}
@@ -78,4 +79,14 @@ func misfit(err error) error {
 		code: exitUsage, err: err, what: "the settings do not fit together: " + settings.WithKeys(plain(err)),
 		do: "`aof config` shows where each setting comes from",
 	}
+}
+
+// environment reads the environment variables of one run. The nil environment is that of the process.
+type environment func(name string) string
+
+func (e environment) get(name string) string {
+	if e == nil {
+		return os.Getenv(name)
+	}
+	return e(name)
 }

@@ -26,6 +26,7 @@ func (c *cli) configOf(key string, env []string, args ...string) (value, from st
 }
 
 func TestTheFileOfSettingsIsTheFlagsThenTheVariablesThenTheStores(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.ok("append", "s")
 	if err := os.WriteFile(filepath.Join(c.dir, "aof.toml"), []byte("max_record = 1000"), 0o600); err != nil {
@@ -50,6 +51,7 @@ func TestTheFileOfSettingsIsTheFlagsThenTheVariablesThenTheStores(t *testing.T) 
 
 // Editors on Windows save a file with a mark in front of it, and lines that end with CR and LF.
 func TestSettingsAreReadAsEditorsSaveThem(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	file := c.file("marked.toml", "\xef\xbb\xbfmax_record = 1000\r\n")
 	if got, from := c.configOf("max_record", nil, "--config", file); got != "1000" || from != file+", line 1" {
@@ -61,6 +63,7 @@ func TestSettingsAreReadAsEditorsSaveThem(t *testing.T) {
 
 // A store that does not exist yet can have its settings before its first record.
 func TestSettingsMayBeThereBeforeTheStore(t *testing.T) {
+	t.Parallel()
 	c := &cli{t: t, dir: t.TempDir()}
 	if err := os.WriteFile(filepath.Join(c.dir, "aof.toml"), []byte(`hot_file_size = "64KiB"`), 0o600); err != nil {
 		t.Fatal(err)
@@ -77,6 +80,7 @@ func TestSettingsMayBeThereBeforeTheStore(t *testing.T) {
 // Every verb that opens the store takes the settings from every source: one that
 // is wrong stops it, before anything is made or changed.
 func TestEveryVerbThatOpensTheStoreUsesTheSettings(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	for _, args := range [][]string{{"append", "orders"}, {"cat", "orders"}, {"seal"}, {"upload"}, {"trim", "orders", "--before", "2"}, {"retention", "show"}, {"retention", "plan"}, {"retention", "run"}, {"retention", "set", "orders", "--keep-all"}, {"rm", "orders"}, {"config"}} {
 		with := func(more ...string) []string { return append(append([]string{}, args...), more...) }
@@ -93,6 +97,7 @@ func TestEveryVerbThatOpensTheStoreUsesTheSettings(t *testing.T) {
 }
 
 func TestAnEmptyFileOfSettingsIsFine(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	if value, from := c.configOf("max_record", nil, "--config", c.file("conf.toml", "# nothing\n")); value != "16MiB" || from != "default" {
 		t.Errorf("got %s from %s", value, from)
@@ -100,6 +105,7 @@ func TestAnEmptyFileOfSettingsIsFine(t *testing.T) {
 }
 
 func TestAFileOfSettingsThatCannotBeReadIsAnError(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.fails(exitUsage, []string{"is a directory, not a file of settings"}, "append", "s", "--config", t.TempDir())
 	c.fails(exitUsage, []string{"--config is empty"}, "append", "s", "--config", "")
@@ -110,6 +116,7 @@ func TestAFileOfSettingsThatCannotBeReadIsAnError(t *testing.T) {
 }
 
 func TestSettingsTakeEffect(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	r := c.pipe("short\n"+strings.Repeat("x", 11)+"\n", "append", "s", "--max-record", "10")
 	c.wantFailure(r, exitUsage, "line 2 is over the limit of 10 B", "1 record is durable", "--max-record")
@@ -132,6 +139,7 @@ func TestSettingsTakeEffect(t *testing.T) {
 
 // A boolean is written as one in a file, and as a flag needs no value.
 func TestASwitchIsOnWithoutAValue(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	on := c.file("on.toml", "hot_only = true\n")
 	for _, step := range []struct {
@@ -151,6 +159,7 @@ func TestASwitchIsOnWithoutAValue(t *testing.T) {
 }
 
 func TestConfigShowsWhereTheSettingsComeFrom(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	file := c.file("conf.toml", "max_record = \"1MiB\"\n")
 	cmd := c.command("config", "--config", file, "--close-timeout", "1m")
@@ -189,6 +198,7 @@ func TestConfigShowsWhereTheSettingsComeFrom(t *testing.T) {
 // What does not fit together is shown all the same, so that one sees whose fault
 // it is.
 func TestConfigShowsSettingsThatDoNotFitTogether(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	r := c.run("config", "--hot-file-size", "16KiB", "--max-batch", "16KiB")
 	c.wantFailure(r, exitUsage, "the settings do not fit together: max_batch 16KiB does not fit")
@@ -201,6 +211,7 @@ func TestConfigShowsSettingsThatDoNotFitTogether(t *testing.T) {
 
 // An unmounted disk must not become a second store.
 func TestAppendBeginsNoStoreThatHasToExist(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	why := []string{"there is no store in " + c.dir, "must_exist", "mounted"}
 	c.fails(exitNotFound, why, "append", "orders", "--must-exist")
@@ -220,6 +231,7 @@ func TestAppendBeginsNoStoreThatHasToExist(t *testing.T) {
 }
 
 func TestTheServersSettingsStandInATable(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	file := c.file("conf.toml", "hot_only = true\n[serve]\nlisten = \":1\"\nguests = true\n")
 	for key, want := range map[string][2]string{
@@ -237,6 +249,7 @@ func TestTheServersSettingsStandInATable(t *testing.T) {
 }
 
 func TestAMistakeInTheFileMakesNoStore(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for text, want := range map[string][]string{
 		"maxrecord = 1\nmax_bath = 2": {"(did you mean max_record?); line 2: unknown key", "mend the file"},

@@ -10,6 +10,7 @@ import (
 
 // Who asks which streams have gone silent is told with an exit code, so that a timer can ask. A name that selects nothing is no silence.
 func TestSilentStreamsAreNamed(t *testing.T) {
+	t.Parallel()
 	everywhere(t, func(t *testing.T) *cli {
 		c := newCLI(t)
 		c.writing(&aof.Options{Now: func() time.Time { return time.Now().Add(-2 * time.Hour) }}, func(st *aof.Stream) {

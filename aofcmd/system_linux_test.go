@@ -65,6 +65,7 @@ func (c *cli) mount(source, kind string, flags uintptr, options string) {
 }
 
 func TestAReadOnlyDirectoryCanBeLookedAt(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.readOnly()
 	for _, args := range [][]string{{"append", "orders"}, {"trim", "orders", "--before", "2"}, {"rm", "orders"}, {"seal"}} {
@@ -80,6 +81,7 @@ func TestAReadOnlyDirectoryCanBeLookedAt(t *testing.T) {
 
 // Root may read everything, so there the program runs as somebody else.
 func TestSettingsWithoutPermissionAreAnIOError(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	file := c.file("conf.toml", "max_record = 1000\n")
 	if err := os.Chmod(file, 0); err != nil {
@@ -104,6 +106,7 @@ func TestSettingsWithoutPermissionAreAnIOError(t *testing.T) {
 }
 
 func TestAFullDiskIsAnIOErrorThatSaysWhatIsDurable(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.mount("none", "tmpfs", 0, "size=2m")
 	r := c.pipe(lines(100_000), "append", "s")
@@ -122,6 +125,7 @@ func TestAFullDiskIsAnIOErrorThatSaysWhatIsDurable(t *testing.T) {
 
 // The notes about a log are beside it, and its disk may be full when the machine starts.
 func TestAFollowedFileOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	c, disk := newCLI(t), newCLI(t)
 	disk.mount("none", "tmpfs", 0, "size=64k")
 	log, rest := filepath.Join(disk.dir, "web.log"), filepath.Join(disk.dir, "rest")
@@ -155,6 +159,7 @@ func TestAFollowedFileOnAFullDisk(t *testing.T) {
 }
 
 func TestAServerBeginsOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	disk := newCLI(t)
 	disk.mount("none", "tmpfs", 0, "size=1m")
 	rest := filepath.Join(disk.dir, "rest")
@@ -173,6 +178,7 @@ func TestAServerBeginsOnAFullDisk(t *testing.T) {
 }
 
 func TestABenchOnAFullDiskSaysSoAndLeavesNothing(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.mount("none", "tmpfs", 0, "size=2m")
 	c.fails(exitIO, []string{"the measurement was stopped and its directory removed", "free space on that disk"}, "bench", "--seconds", "0.1")
@@ -182,6 +188,7 @@ func TestABenchOnAFullDiskSaysSoAndLeavesNothing(t *testing.T) {
 }
 
 func TestABenchWhereNothingCanBeWrittenSaysSo(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	c.readOnly()
 	c.fails(exitUnavailable, []string{"make a directory to measure in"}, "bench")
@@ -189,6 +196,7 @@ func TestABenchWhereNothingCanBeWrittenSaysSo(t *testing.T) {
 
 // A store may have more files than a process may have open: those that nobody reads now go for others.
 func TestMoreFilesThanMayBeOpen(t *testing.T) {
+	t.Parallel()
 	const files = 60
 	c := newCLI(t)
 	s, err := aof.Open(t.Context(), c.dir, &aof.Options{HotFileSize: 64 << 10, HotOnly: true})

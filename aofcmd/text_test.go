@@ -12,6 +12,7 @@ import (
 )
 
 func TestNamesAreQuotedUnlessPlain(t *testing.T) {
+	t.Parallel()
 	for name, want := range map[string]string{
 		"orders":       "orders",
 		"a/b.c-d_e:1":  "a/b.c-d_e:1",
@@ -37,6 +38,7 @@ func TestNamesAreQuotedUnlessPlain(t *testing.T) {
 }
 
 func TestNamesAreCheckedBeforeAStoreIsTouched(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"a", "..", "/", "/etc/passwd", "🙂", strings.Repeat("x", 255), strings.Repeat("é", 127), "-", "a\nb"} {
 		if err := checkName(name); err != nil {
 			t.Errorf("%q is refused: %v", name, err)
@@ -57,6 +59,7 @@ func TestNamesAreCheckedBeforeAStoreIsTouched(t *testing.T) {
 }
 
 func TestSizesAreWrittenForPeople(t *testing.T) {
+	t.Parallel()
 	for n, want := range map[int64]string{
 		0: "0 B", 1: "1 B", 1023: "1023 B", 1024: "1 KiB", 1536: "1.5 KiB", 1 << 20: "1 MiB",
 		64<<20 + 100<<10: "64.1 MiB", 1 << 62: "4 EiB",
@@ -68,6 +71,7 @@ func TestSizesAreWrittenForPeople(t *testing.T) {
 }
 
 func TestCountsAndRangesAreWrittenForPeople(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ got, want string }{
 		{plural(0, "record"), "0 records"},
 		{plural(1, "record"), "1 record"},
@@ -93,6 +97,7 @@ func TestCountsAndRangesAreWrittenForPeople(t *testing.T) {
 }
 
 func TestProgressIsSilentAtFirstAndElsewhereThanOnATerminal(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	long := time.Now().Add(-time.Minute)
 	(&progress{w: &out, start: long}).show("not a terminal")
@@ -111,6 +116,7 @@ func TestProgressIsSilentAtFirstAndElsewhereThanOnATerminal(t *testing.T) {
 }
 
 func TestAQuotedNameIsAlwaysOneValidWord(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"", "a b", "\xff\xfe", "x\x00y", "tab\t", "🙂🙂", "--json", "\u2028"} {
 		q := quoteName(name)
 		if !utf8.ValidString(q) || strings.ContainsAny(q, "\n\r\t\x00\x1b") {
@@ -124,6 +130,7 @@ type failingWriter struct{ err error }
 func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
 
 func TestAReportThatCannotBeWrittenIsAFailure(t *testing.T) {
+	t.Parallel()
 	broken := errors.New("broken")
 	a := &app{out: failingWriter{broken}}
 	err := a.report(nil, func(w io.Writer) { _, _ = io.WriteString(w, "text") })
@@ -133,6 +140,7 @@ func TestAReportThatCannotBeWrittenIsAFailure(t *testing.T) {
 }
 
 func TestATableLinesUpItsColumns(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	table(&out, "NAME\t>SIZE\tSTATE", "é\t8.0 MiB\topen", "long name\t512 B\t-")
 	want := "NAME          SIZE  STATE\n" +

@@ -9,6 +9,7 @@ import (
 )
 
 func TestAMomentIsATimeADateOrHowLongAgo(t *testing.T) {
+	t.Parallel()
 	now := time.Date(2026, 11, 23, 14, 30, 0, 0, time.UTC)
 	for text, want := range map[string]time.Time{
 		"2026-11-23T14:30:00Z":                time.Date(2026, 11, 23, 14, 30, 0, 0, time.UTC),
@@ -41,6 +42,7 @@ func TestAMomentIsATimeADateOrHowLongAgo(t *testing.T) {
 
 // At half past two, "from 14:00 to 15:00" is about today, although it is not 15:00 yet.
 func TestATimeOfDayIsBehindTheOneBeforeIt(t *testing.T) {
+	t.Parallel()
 	at := func(hour, minute int) time.Time { return time.Date(2026, 11, 23, hour, minute, 0, 0, time.UTC) }
 	for text, want := range map[string]time.Time{"15:00": at(15, 0), "14:20": at(14, 20), "13:00": at(37, 0), "yesterday 15:00": at(-9, 0)} {
 		m := moment{after: at(14, 0)}
@@ -54,6 +56,7 @@ func TestATimeOfDayIsBehindTheOneBeforeIt(t *testing.T) {
 }
 
 func TestWhatIsNoMomentIsRefusedWithExamples(t *testing.T) {
+	t.Parallel()
 	for _, text := range []string{
 		"", " ", "NaN", "nan", "Inf", "-inf", "soon", "tomorrow", "0", "5", "1700000000", "1.5", "d", "1.5d", "-7d", "+7d", "7d-1h", "7d1",
 		"1h7d", "1e3h", "NaNh", "7w", "-1h", "1 h", "106752d", "106751d24h", "99999999999999999999d", "9999999999h", "0x7d", "7_0d",

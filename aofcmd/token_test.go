@@ -7,6 +7,7 @@ import (
 
 // A token can be given other rights, another end and another name, and its secret stays.
 func TestATokenIsChanged(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("one\n", "append", "orders")
 	secret := strings.TrimSpace(c.ok("token", "create", "web", "--allow", "append:orders"))

@@ -10,6 +10,7 @@ import (
 )
 
 func TestTopShowsAStoreThatIsServed(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	if r := c.run("top"); r.code != exitUnavailable || !strings.Contains(r.stderr, "no program serves the store") {
 		t.Errorf("without a server: %+v", r)
@@ -28,6 +29,7 @@ func TestTopShowsAStoreThatIsServed(t *testing.T) {
 
 // The picture of an hour under load, with everything that can be said.
 func TestTopDrawsTheLastHour(t *testing.T) {
+	t.Parallel()
 	noon := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 	s := &sight{where: "d", width: 60, seconds: 10, now: wire.Now{
 		Time: noon.Format(time.RFC3339Nano), Records: 500, Bytes: 5 << 20, FullSeconds: 7200, DiskSize: 100 << 30, DiskFree: 50 << 30,
@@ -62,6 +64,7 @@ func TestTopDrawsTheLastHour(t *testing.T) {
 
 // What nobody knows is no 0: how fast records come before there is anything to compare with, and what was while no program had the store open.
 func TestTopSaysWhatIsNotKnown(t *testing.T) {
+	t.Parallel()
 	noon := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 	ago := func(minutes int) string { return wire.Moment(noon.Add(-time.Duration(minutes) * time.Minute)) }
 	s := &sight{now: wire.Now{Time: ago(0), Records: 500}}
@@ -86,6 +89,7 @@ func TestTopSaysWhatIsNotKnown(t *testing.T) {
 
 // A narrow terminal gets all of the advice, and nothing is well of a server that does not answer.
 func TestTopSaysNeitherLessNorMore(t *testing.T) {
+	t.Parallel()
 	var b bytes.Buffer
 	s := &sight{width: 20, now: wire.Now{Findings: []wire.Finding{{What: "It is full.", Do: "Remove or move other files at once."}}}}
 	if err := s.show(&b); err != nil || !strings.Contains(b.String(), "  Remove or move\x1b[K\n  other files at\x1b[K\n  once.") {

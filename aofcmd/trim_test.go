@@ -7,6 +7,7 @@ import (
 )
 
 func TestTrimRemovesWhatIsOlderThanATime(t *testing.T) {
+	t.Parallel()
 	c := stored(t, day(1), day(2), day(3), day(3), day(4))
 	for _, step := range []struct{ olderThan, would, left string }{
 		{"2020-01-01", "0 records would be removed (none), and left: seq 1 to 5", "1 2 3 4 5"},
@@ -25,6 +26,7 @@ func TestTrimRemovesWhatIsOlderThanATime(t *testing.T) {
 }
 
 func TestTrimRefusesATimeThatIsNotMeant(t *testing.T) {
+	t.Parallel()
 	c := stored(t, day(1))
 	next := time.Now().AddDate(1, 0, 0).Format(time.DateOnly)
 	c.fails(exitUsage, []string{"--older-than " + next + " lies in the future"}, "trim", "orders", "--older-than", next)

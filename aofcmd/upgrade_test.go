@@ -48,6 +48,7 @@ func newReleased(t *testing.T) *cli {
 
 // Whoever changes a store of an earlier version is told once, on stderr, that earlier versions refuse it from then on.
 func TestAnUpgradeIsTold(t *testing.T) {
+	t.Parallel()
 	const told = "aof: note: an earlier version of aof wrote this store, and now it has a newer format, " +
 		"which versions before this one cannot open. The way back is a backup made before that\n"
 	for _, line := range []string{

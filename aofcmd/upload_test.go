@@ -11,6 +11,7 @@ import (
 
 // Packs are erased in the bucket while others come: what came is counted, and not the difference.
 func TestAnUploadCountsWhatCame(t *testing.T) {
+	t.Parallel()
 	pack := func(id uint64, bytes int64, key string) aof.PackInfo {
 		return aof.PackInfo{ID: id, Bytes: bytes, Key: key}
 	}
@@ -30,6 +31,7 @@ func TestAnUploadCountsWhatCame(t *testing.T) {
 
 // With a stream it is said up to where the bucket has that one, whether or not there was anything to upload.
 func TestAnUploadTellsOfAStream(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	cold := "--cold=" + fileURL(t.TempDir())
 	c.okPipe("one\ntwo\nthree\n", "append", "orders")
@@ -47,6 +49,7 @@ func TestAnUploadTellsOfAStream(t *testing.T) {
 
 // A copy on the store's own disk is none against its loss, as where the other disk is not mounted. Whoever uploads is told, and whoever starts a server.
 func TestABucketOnTheDiskOfTheStoreIsTold(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("no disk is told from another here")
 	}

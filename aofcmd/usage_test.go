@@ -19,6 +19,7 @@ import (
 // The help of the program says which verbs need the store for themselves: those that take
 // its settings.
 func TestTheHelpNamesWhoNeedsTheStoreAlone(t *testing.T) {
+	t.Parallel()
 	root := (&app{err: io.Discard}).rootCommand()
 	_, after, _ := strings.Cut(rootLong, "need the store for themselves: ")
 	needs, _, found := strings.Cut(after, ".")
@@ -35,6 +36,7 @@ func TestTheHelpNamesWhoNeedsTheStoreAlone(t *testing.T) {
 }
 
 func TestEveryVerbHasHelpWithExamples(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	root := (&app{err: io.Discard}).rootCommand()
 	for _, verb := range root.Commands() {
@@ -60,6 +62,7 @@ func TestEveryVerbHasHelpWithExamples(t *testing.T) {
 
 // What is a verb's own comes before what many verbs have, and -h shows nothing else.
 func TestTheHelpBeginsWithWhatIsTheVerbsOwn(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	long, short := c.ok("append", "--help"), c.ok("append", "-h")
 	for _, help := range []string{long, short} {
@@ -84,6 +87,7 @@ func TestTheHelpBeginsWithWhatIsTheVerbsOwn(t *testing.T) {
 }
 
 func TestTheHelpListsTheExitCodes(t *testing.T) {
+	t.Parallel()
 	help := newCLI(t).ok("--help")
 	for code, meaning := range map[int]string{
 		exitDone: "done", exitDamage: "damage found", exitUsage: "wrong usage", exitNotFound: "no such store",
@@ -116,6 +120,7 @@ func keys(t reflect.Type) (names []string) {
 }
 
 func TestTheHelpShowsEveryKeyOfTheJSON(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for verb, reports := range map[string][]any{
 		"commit": {commitReport{}, wire.FailedCondition{}, wire.Condition{}},
@@ -139,6 +144,7 @@ func TestTheHelpShowsEveryKeyOfTheJSON(t *testing.T) {
 func reports(verb *cobra.Command) bool { return verb.Name() != "cat" && verb.Name() != "completion" }
 
 func TestWrongUsageExitsWithTwoAndSaysWhatToDo(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	for _, u := range []struct {
 		args  []string

@@ -21,6 +21,7 @@ func small(t *testing.T) *cli {
 }
 
 func TestReportsForPeople(t *testing.T) {
+	t.Parallel()
 	c := small(t)
 	c.golden("ls", c.ok("ls"))
 	c.golden("info", c.ok("info", "orders"))
@@ -43,6 +44,7 @@ func journalOnly(segments string) string {
 }
 
 func TestReportsAsJSON(t *testing.T) {
+	t.Parallel()
 	c := small(t)
 	c.golden("ls-json", c.ok("ls", "--json"))
 	c.golden("info-json", c.ok("info", "orders", "--json"))
@@ -58,6 +60,7 @@ func TestReportsAsJSON(t *testing.T) {
 }
 
 func TestLsListsByName(t *testing.T) {
+	t.Parallel()
 	c := small(t)
 	ls := decode[lsReport](t, c.ok("ls", "--json"))
 	var names []string
@@ -82,6 +85,7 @@ func TestLsListsByName(t *testing.T) {
 }
 
 func TestAnEmptyStoreHasNoStreams(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.ok("append", "s")
 	c.ok("rm", "s")
@@ -94,6 +98,7 @@ func TestAnEmptyStoreHasNoStreams(t *testing.T) {
 }
 
 func TestStreamsThatDoNotExistAreNotFound(t *testing.T) {
+	t.Parallel()
 	c := small(t)
 	for _, args := range [][]string{
 		{"info", "other"},
@@ -108,6 +113,7 @@ func TestStreamsThatDoNotExistAreNotFound(t *testing.T) {
 }
 
 func TestWithoutAStoreEveryVerbButAppendSaysSo(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]*cli{"a missing directory": newCLI(t), "an empty directory": {t: t, dir: t.TempDir()}} {
 		for _, args := range [][]string{
 			{"ls"},
@@ -131,6 +137,7 @@ func TestWithoutAStoreEveryVerbButAppendSaysSo(t *testing.T) {
 }
 
 func TestTheDirectoryComesFromTheFlagThenTheEnvironmentThenTheDefault(t *testing.T) {
+	t.Parallel()
 	work := t.TempDir()
 	run := func(env string, args ...string) result {
 		c := &cli{t: t}
@@ -159,6 +166,7 @@ func TestTheDirectoryComesFromTheFlagThenTheEnvironmentThenTheDefault(t *testing
 }
 
 func TestSealTrimAndRmReport(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	// How much disk space has been freed by then depends on how far the store has got beside the command.
 	c.wantText(c.ok("trim", "orders", "--before", "3"), "orders: 2 records removed, what is left: seq 3 to 10\n", "disk space")
@@ -188,6 +196,7 @@ func TestSealTrimAndRmReport(t *testing.T) {
 }
 
 func TestSealedFilesKeepTheirRecords(t *testing.T) {
+	t.Parallel()
 	c := ten(t)
 	sealed := decode[sealReport](t, c.ok("seal", "--json"))
 	if len(sealed.Sealed) != 1 || sealed.Sealed[0].State != string(aof.FileSealed) {

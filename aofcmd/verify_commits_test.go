@@ -9,6 +9,7 @@ import (
 )
 
 func TestVerifyNamesTheCommitOfADamagedRecord(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s, err := aof.Open(t.Context(), c.dir, &aof.Options{HotOnly: true})
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 // A server tells of damage that a command has met beside it or from another machine, until one has read everything and met none.
 func TestCommandsTellTheServerWhatTheyMet(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	s := c.serve("--hot-only", "--remote-admin")
 	s.gives(201, "POST", "/v1/streams/orders/records?create=true", strings.Repeat("x", 3000))

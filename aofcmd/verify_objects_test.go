@@ -13,6 +13,7 @@ import (
 // The program has just uploaded its packs, and would take the bucket's word for an hour. It keeps those that a listing has missed, and also those of
 // which it was not told because they are so many.
 func TestAProgramKeepsPacksWhoseObjectsWereMissed(t *testing.T) {
+	t.Parallel()
 	c, dir := newCLI(t), t.TempDir()
 	bucket, err := object.OpenDirectory(dir)
 	c.must(err)

@@ -17,6 +17,7 @@ import (
 )
 
 func TestDamageIsWrittenAsExactRanges(t *testing.T) {
+	t.Parallel()
 	type damage wire.Damage
 	for _, row := range []struct {
 		d    damage
@@ -35,6 +36,7 @@ func TestDamageIsWrittenAsExactRanges(t *testing.T) {
 }
 
 func TestVerifyTellsWhatItReadAndWhatIsTorn(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	reportVerify(&aof.Report{Files: 1, Frames: 2, Records: 3, Bytes: 2048}, aof.Recovery{Torn: 12}, nil).text(&out)
 	want := "checked 1 file, 0 packs, 2 frames, 3 records, 2 KiB: no damage\n" +
@@ -80,6 +82,7 @@ func (c *cli) write(path string, at int, data []byte) {
 }
 
 func TestAFlippedBitIsFoundAndOnlyItsRecordRefused(t *testing.T) {
+	t.Parallel()
 	for _, sealed := range []bool{false, true} {
 		c := newCLI(t)
 		c.okPipe("before\nthe-needle\nafter\n", "append", "orders")
@@ -137,6 +140,7 @@ func (c *cli) ok2(args ...string) string {
 }
 
 func TestAHarmedFileIsFoundByVerify(t *testing.T) {
+	t.Parallel()
 	// Whether a snapshot was written before the program ended decides in whose
 	// words the same range is reported.
 	const gone = "stream orders, seq 1 to 20: "
@@ -180,6 +184,7 @@ func TestAHarmedFileIsFoundByVerify(t *testing.T) {
 
 // Without a snapshot the oldest file is the only one that knows the streams.
 func TestLosingTheFileThatKnowsTheStreamsIsSaid(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("one\nthe-needle\n", "append", "orders")
 	c.ok("seal")
@@ -219,6 +224,7 @@ func (c *cli) newer(path string, from, length int) {
 }
 
 func TestAStoreOfANewerVersionIsRefusedAndUntouched(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(c *cli){
 		"sealed hot file":       func(c *cli) { c.newer(c.takeApart(aof.FileSealed).path, 0, headerBytes) },
 		"open hot file":         func(c *cli) { c.newer(c.takeApart(aof.FileOpen).path, 0, headerBytes) },

@@ -10,6 +10,7 @@ import (
 )
 
 func TestVersionTellsWhatTheBuildKnew(t *testing.T) {
+	t.Parallel()
 	info := &debug.BuildInfo{Settings: []debug.BuildSetting{{Key: "vcs.revision", Value: "abc"}, {Key: "vcs.modified", Value: "true"}}}
 	info.Main.Version = "v1.2.3"
 	v := readVersion(info)
@@ -28,6 +29,7 @@ func TestVersionTellsWhatTheBuildKnew(t *testing.T) {
 
 // After go install, the build knows no revision: the module that was downloaded has none.
 func TestVersionNamesTheRevisionOfAnInstalledProgram(t *testing.T) {
+	t.Parallel()
 	for version, want := range map[string]string{
 		"v0.1.0":                               "revision  that of the tag v0.1.0\n",
 		"v0.2.0-rc.1":                          "revision  that of the tag v0.2.0-rc.1\n",
@@ -46,6 +48,7 @@ func TestVersionNamesTheRevisionOfAnInstalledProgram(t *testing.T) {
 }
 
 func TestVersionNeedsNoStore(t *testing.T) {
+	t.Parallel()
 	c := newCLI(t)
 	if got := decode[versionReport](t, c.ok("version", "--json")); got.Go != runtime.Version() || got.Platform != runtime.GOOS+"/"+runtime.GOARCH {
 		t.Errorf("got %+v", got)

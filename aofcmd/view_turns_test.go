@@ -11,6 +11,7 @@ import (
 )
 
 func TestVerbsOfTokensLoadTheirViewsInTurns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store, turns := aoftest.Memory(t, aoftest.Small()), make(viewTurns, 1)
 		if _, err := store.OpenStream(t.Context(), "s", nil); err != nil {

@@ -60,6 +60,7 @@ func warmRecord(stream string, n int) string {
 // Every record is printed from wherever it lies, by the store and by a view, and what is
 // shown of the tiers is what lies there.
 func TestRecordsAreShownAndPrintedFromEveryTier(t *testing.T) {
+	t.Parallel()
 	c := warmed(t)
 	for _, name := range []string{"orders", "trickle"} {
 		info := decode[infoReport](t, c.ok("info", name, "--json"))
@@ -98,6 +99,7 @@ func TestRecordsAreShownAndPrintedFromEveryTier(t *testing.T) {
 // Packs are listed with what they take and hold; one whose hot file is there is told
 // from one that is the only place.
 func TestSegmentsShowTheTiers(t *testing.T) {
+	t.Parallel()
 	c := warmed(t)
 	report := decode[segmentsReport](t, c.ok("segments", "--json"))
 	states, hot := map[string]int{}, map[uint64]bool{}
@@ -132,6 +134,7 @@ func TestSegmentsShowTheTiers(t *testing.T) {
 // and exits with 1, segments shows one that is gone or too short, and cat prints
 // everything else.
 func TestADamagedPackIsNamedAndTheRestIsRead(t *testing.T) {
+	t.Parallel()
 	for what, harm := range map[string]func(path string) error{
 		"missing": os.Remove,
 		"cut":     func(path string) error { return os.Truncate(path, 200) },
@@ -191,6 +194,7 @@ func TestADamagedPackIsNamedAndTheRestIsRead(t *testing.T) {
 // What hot_only keeps from being cut stays in hot files, and what was cut before is
 // read from where it lies.
 func TestHotOnlyCutsNothingMore(t *testing.T) {
+	t.Parallel()
 	c := warmed(t)
 	before := decode[segmentsReport](t, c.ok("segments", "--json"))
 	c.okPipe(lines(3000), "append", "more", "--hot-only", "--hot-file-size", "32KiB")

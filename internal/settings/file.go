@@ -27,8 +27,8 @@ const (
 const maxFileBytes = 1 << 20
 
 // readFile takes the settings of the file, if there is one.
-func (e *Effective) readFile(flags *Flags, dir string) error {
-	path, named := os.Getenv(FileVariable), true
+func (e *Effective) readFile(flags *Flags, dir string, getenv func(string) string) error {
+	path, named := getenv(FileVariable), true
 	switch {
 	case flags.file != nil && flags.file.Changed:
 		if path = flags.file.Value.String(); path == "" {

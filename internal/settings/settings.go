@@ -6,7 +6,6 @@ package settings
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -66,13 +65,13 @@ type Effective struct {
 
 // Load gathers the settings of the store in dir. The environment overrides the file, and the flags override both. The
 // error is a *Mistake or a *FileError.
-func Load(dir string, flags *Flags) (*Effective, error) {
+func Load(dir string, flags *Flags, getenv func(string) string) (*Effective, error) {
 	e := &Effective{from: map[string]string{}}
-	if err := e.readFile(flags, dir); err != nil {
+	if err := e.readFile(flags, dir, getenv); err != nil {
 		return nil, err
 	}
 	for _, s := range All {
-		if text := os.Getenv(s.Variable()); text != "" {
+		if text := getenv(s.Variable()); text != "" {
 			if err := e.set(s, text, s.Variable()); err != nil {
 				return nil, err
 			}

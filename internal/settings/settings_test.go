@@ -37,7 +37,7 @@ func parsed(t *testing.T, args ...string) *Flags {
 // load gathers the settings of a store that does not exist.
 func load(t *testing.T, args ...string) (*Effective, error) {
 	t.Helper()
-	return Load(filepath.Join(t.TempDir(), "store"), parsed(t, args...))
+	return Load(filepath.Join(t.TempDir(), "store"), parsed(t, args...), os.Getenv)
 }
 
 func loaded(t *testing.T, args ...string) *Effective {
