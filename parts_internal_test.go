@@ -29,7 +29,10 @@ import (
 	"github.com/aof2/aof/test/kit/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.RelaxGC()
+	goleak.VerifyTestMain(m)
+}
 
 // Whoever looks for warnings alone hears what is wrong, and that earlier versions refuse the store from now on.
 func TestWhatIsLoggedAsAWarning(t *testing.T) {

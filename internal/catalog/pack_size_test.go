@@ -3,6 +3,8 @@ package catalog
 import (
 	"runtime"
 	"testing"
+
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
 // manyPacks returns a catalog of n packs, each with a segment of a few streams in turn. The files they were cut
@@ -103,10 +105,10 @@ func dropAll(t *testing.T, c *Catalog) {
 // that cannot be reached for a long time leaves many.
 func TestObjectsTakeLittleMemory(t *testing.T) {
 	needMeasure(t)
-	const packs, streams = 20_000, 1000
+	packs, streams := testsize.Pick[int64](t, 4000, 20_000), 1000
 	measure := func(changes ...func(t *testing.T, c *Catalog)) (heap, snapshot int64) {
 		before := int64(heapBytes())
-		c := manyPacks(t, packs, streams, 1)
+		c := manyPacks(t, int(packs), streams, 1)
 		for _, change := range changes {
 			change(t, c)
 		}

@@ -22,9 +22,13 @@ import (
 	"github.com/aof2/aof/internal/snapshot"
 	"github.com/aof2/aof/internal/tier/warm"
 	"github.com/aof2/aof/test/kit/barestore"
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.RelaxGC()
+	goleak.VerifyTestMain(m)
+}
 
 const testFileSize = 16 << 10
 

@@ -17,9 +17,13 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/object"
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.RelaxGC()
+	goleak.VerifyTestMain(m)
+}
 
 // file is a file with this text.
 func file(t *testing.T, text string) string {

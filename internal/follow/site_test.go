@@ -15,9 +15,13 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.RelaxGC()
+	goleak.VerifyTestMain(m)
+}
 
 // site is a store in a directory, with the notes of its followers. As the command does, it opens the store for each
 // call. So a test can replace or damage the directory between two steps.

@@ -15,7 +15,10 @@ import (
 	"github.com/aof2/aof/test/kit/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.RelaxGC()
+	goleak.VerifyTestMain(m)
+}
 
 func TestEveryRecordOfEveryKindOfFileIsRead(t *testing.T) {
 	for _, s := range all(t) {

@@ -23,9 +23,13 @@ import (
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.RelaxGC()
+	goleak.VerifyTestMain(m)
+}
 
 const testFileSize = 16 << 10
 

@@ -10,9 +10,14 @@ import (
 	"testing/synctest"
 
 	"go.uber.org/goleak"
+
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.RelaxGC()
+	goleak.VerifyTestMain(m)
+}
 
 func isClosed(c <-chan struct{}) bool {
 	select {

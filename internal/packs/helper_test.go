@@ -13,9 +13,13 @@ import (
 	"github.com/aof2/aof/internal/seekable"
 	"github.com/aof2/aof/internal/seekable/seekabletest"
 	"github.com/aof2/aof/internal/segment"
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.RelaxGC()
+	goleak.VerifyTestMain(m)
+}
 
 // pack is a pack in memory.
 type pack struct {

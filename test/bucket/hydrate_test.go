@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
 // What was evicted comes back byte for byte and is read without a request, in the next
@@ -325,7 +326,7 @@ func TestVerifyingWhilePacksComeAndGo(t *testing.T) {
 				}
 			}
 		}()
-		for n := range 60 {
+		for n := range testsize.Pick(t, 12, 60) {
 			expectNone(t, "damage", verify(t, s, aof.VerifyOptions{Cold: n%2 == 0}).Damage)
 			kit.ExpectRecords(t, st, 1, last)
 		}

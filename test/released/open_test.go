@@ -26,9 +26,13 @@ func TestThisVersionOpensWhatReleasesWrote(t *testing.T) {
 	if err != nil || len(all) == 0 {
 		t.Fatalf("%d fixtures: %v", len(all), err)
 	}
+	every := testsize.Pick(t, 4, 1)
+	if testsize.Race() {
+		every = 8 // the race detector learns nothing from more of them
+	}
 	for i, path := range all {
-		if testsize.Race() && i%8 != 6 {
-			continue // the race detector learns nothing from more of them
+		if i%every != 6%every {
+			continue
 		}
 		path = strings.TrimSuffix(path, ".json")
 		t.Run(strings.TrimPrefix(filepath.ToSlash(path), "testdata/"), func(t *testing.T) {

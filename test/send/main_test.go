@@ -24,9 +24,13 @@ import (
 	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/aoftest"
 	"github.com/aof2/aof/test/kit"
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.RelaxGC()
+	goleak.VerifyTestMain(m)
+}
 
 // node is a machine with a store. Any node can send, and can be sent to.
 type node struct {

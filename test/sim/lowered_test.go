@@ -18,7 +18,7 @@ import (
 // A store is killed at any moment, its budget is lowered to anything that is allowed, and it is killed several times more, each time
 // with little trimmed and with appends that take what there is. Whatever it was at, it takes a trim, and goes on once all is trimmed.
 func TestALoweredBudgetNeverRefusesATrim(t *testing.T) {
-	for seed := range uint64(testsize.Pick(t, 40, 200)) {
+	for seed := range uint64(testsize.Pick(t, 10, 200)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0xb0d))
 			l := lowered{t: t, rng: rng, disk: memfs.New(seed)}

@@ -15,9 +15,13 @@ import (
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/segment"
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.RelaxGC()
+	goleak.VerifyTestMain(m)
+}
 
 // line is a line of a log as services write them.
 func line(rng *rand.Rand, i int) []byte {

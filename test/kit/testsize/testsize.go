@@ -79,3 +79,11 @@ func Race() bool {
 	info, ok := debug.ReadBuildInfo()
 	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
+
+// RelaxGC makes the garbage collector run less often, unless GOGC is set. Tests make much garbage and keep little, so
+// this saves about a quarter of their processor time. It is called by TestMain.
+func RelaxGC() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
+}
