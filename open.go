@@ -158,6 +158,7 @@ func (s *Store) open(ctx context.Context) (err error) {
 //
 // With a Lease, Close first uploads what is left, for up to another CloseTimeout. If the bucket then has everything,
 // Close gives the lease back, and a waiting machine takes over at once. Otherwise an [EventFailed] says why not.
+// Without a Lease, Close uploads only with Options.UploadOnClose.
 func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
 		if s.follower != nil {
@@ -165,6 +166,7 @@ func (s *Store) Close() error {
 			return
 		}
 		s.leading.drain()
+		s.uploads.atClose()
 		s.closeErr = errors.Join(s.close(), s.giveUp())
 	})
 	return s.closeErr

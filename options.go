@@ -99,8 +99,11 @@ type Options struct {
 	// 0 means a second in a bucket that was begun with this version, or with a Lease, and Forever otherwise.
 	//
 	// An upload takes one small put and one look at the bucket. The first of a life ends the open hot file, and takes
-	// more. Without a Lease, Close does not upload: call Upload before it.
+	// more.
 	UploadEvery time.Duration
+	// UploadOnClose makes Close upload the records that the bucket lacks, for up to another CloseTimeout, as it always
+	// does with a Lease. If some remain only on the disk, an [EventFailed] says how many, and Close still succeeds.
+	UploadOnClose bool
 	// Lease lets several machines share the bucket: one leads, and another takes over by itself when the leader is gone.
 	// While the bucket is unreachable for longer than the lease, the leader takes no appends, because another machine
 	// may have taken over. With 0, the store goes on without its bucket, and nothing takes over by itself.

@@ -1,0 +1,67 @@
+package aof
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/aof2/aof/internal/catalog"
+)
+
+// atClose implements Options.UploadOnClose. A leader has already tried to upload its backlog, so for it atClose only
+// reports what is left.
+func (u *uploads) atClose() {
+	if u == nil || !u.store.opts.UploadOnClose {
+		return
+	}
+	s := u.store
+	var err error
+	if s.leading == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
+		defer cancel()
+		err = u.backlog(ctx)
+	}
+	if left := s.Stats().OnlyHere.Records; left > 0 {
+		err = cmp.Or(s.uploadErr(), err, errors.New("aof: the last upload did not finish"))
+		s.events.emit(Event{Kind: EventFailed, Err: err, Detail: fmt.Sprintf(
+			"records that remain only on this disk: %d; keep the directory until `aof upload` has succeeded", left)})
+	}
+}
+
+// backlog refuses further appends and uploads the accepted ones. It prefers the tail, which takes them in one request,
+// because compressing and uploading the whole open file could outlast ctx.
+func (u *uploads) backlog(ctx context.Context) error {
+	s := u.store
+	s.journal.RefuseCallers()
+	if err := s.journal.WaitAccepted(ctx); err != nil {
+		return translate(err)
+	}
+	if !s.journal.Supply.Wants().Active { // nothing has changed since Open, but an earlier run may have left a backlog
+		if s.Stats().OnlyHere.Records == 0 {
+			return nil
+		}
+		if err := u.mover.LookAll(ctx); err != nil || s.Stats().OnlyHere.Records == 0 {
+			return translate(err)
+		}
+		if !u.mayCatchUp() {
+			return errors.New("aof: the directory was copied or has an older format, and was only read")
+		}
+	}
+	if u.mover.Flush(ctx) == nil {
+		return nil
+	}
+	passed, err := u.all(ctx)
+	return errors.Join(append(passed, err)...)
+}
+
+// mayCatchUp reports whether a store that was only read may upload the records of earlier runs. Reading alone must
+// neither upgrade the format nor let a copy take the bucket from the original.
+func (u *uploads) mayCatchUp() (may bool) {
+	u.store.ledger.Read(func(c *catalog.Catalog) {
+		last, _ := c.LifeAt(math.MaxUint64) // the older format does not record runs
+		may = last.First != 0
+	})
+	return may && !u.mover.Bucket.Home.Elsewhere()
+}
