@@ -30,6 +30,10 @@ type RestoreOptions struct {
 	// the newest catalog snapshot is missing or damaged, the one before it is used: see Restored.Lost. The tail ends
 	// before its first object that is missing or damaged, and its later objects are given up.
 	Incomplete bool
+	// RespectLease protects the leader of a pair, which a restore otherwise fences. If the bucket has a lease, Restore
+	// waits until it has run out, and fails with ErrFenced if it is renewed meanwhile. A dry run watches the lease for
+	// up to ten seconds, and reports it in Restored.
+	RespectLease bool
 	// FS is like Options.FS.
 	FS fsys.FS
 }
@@ -48,6 +52,11 @@ type Restored struct {
 	Lacks        []MissingRecords // records that the bucket knows of and lacks; File is the key of a Missing object
 	Unknown      int              // objects among the packs that the store does not know; they are left alone
 	UnknownBytes int64
+
+	// Set by a dry run with RespectLease, if the bucket has a lease that was not given back.
+	Leader       string        // the machine that holds the lease
+	Lease        time.Duration // its length
+	LeaseRenewed bool          // the leader was seen to renew it, so a restore would be refused
 }
 
 // RestoredStream says how far a stream was restored. Records after Last had not been uploaded when the store was lost;
@@ -88,7 +97,7 @@ func missingObjects(missing []cold.Missing) (objects []MissingObject) {
 //
 // The errors to act on are ErrNotFound (nothing was ever uploaded there), ErrInvalid (the directory is not empty),
 // ErrUnavailable (the bucket does not answer, or refuses), ErrFenced (somebody else is restoring from it at the same
-// time), ErrVersion, ErrCorrupt (including *MissingError) and *LockedError.
+// time, or see RespectLease), ErrVersion, ErrCorrupt (including *MissingError) and *LockedError.
 func Restore(ctx context.Context, dir string, bucket object.Store, opts *RestoreOptions) (*Restored, error) {
 	var o RestoreOptions
 	if opts != nil {
@@ -101,7 +110,11 @@ func Restore(ctx context.Context, dir string, bucket object.Store, opts *Restore
 	r.source = shipped.NewSource(bucket, r.random)
 	r.source.Incomplete = o.Incomplete
 	if o.DryRun {
-		if err := r.foresee(ctx, maxLooks); err != nil {
+		err := r.foresee(ctx, maxLooks)
+		if err == nil {
+			err = r.foreseeLease(ctx)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("restore, as a dry run: %w", restoreError(dir, err))
 		}
 		return &r.result, nil
@@ -121,6 +134,7 @@ type restore struct {
 	random  func() uint64
 	source  *shipped.Source
 	bucket  *cold.Bucket // once it is taken over
+	watch   leaseWatch
 	result  Restored
 
 	// For the takeover of a machine with a lease; otherwise nil.
@@ -158,6 +172,9 @@ func (r *restore) run(ctx context.Context, dir string) error {
 	if err := r.check(dir); err != nil {
 		return err
 	}
+	if err := r.awaitLease(ctx); err != nil {
+		return err
+	}
 	// A bucket that cannot be restored from stays with its owner, and no directory is made for it.
 	head, k, err := r.find(ctx)
 	if err != nil {
@@ -171,7 +188,7 @@ func (r *restore) run(ctx context.Context, dir string) error {
 
 // fill takes the bucket, and makes the store in the directory. k is what head tells of.
 func (r *restore) fill(ctx context.Context, head cold.Head, k *shipped.Known) error {
-	taken, err := r.takeOver(ctx)
+	taken, err := r.claim(ctx)
 	if err != nil {
 		return err
 	}
