@@ -44,9 +44,10 @@ type MendReport struct {
 // The options are those of the verification: with Cold, it finds damaged objects too. The error is ErrInvalid if the
 // backup is of another store.
 //
-// A single changed byte in a pack or its object is undone. One that is gone or has more damage counts as lost if it has
-// no other copy. If it was moved, or the bucket keeps versions, put it back first. An object that an incomplete restore
-// did not find is an exception. It can be put back until its records are given up, or a backup has supplied some.
+// A single changed byte in a pack or its object is undone. One with more damage counts as lost if it has no other copy.
+// An object that is gone may have been moved, so a backup replaces it only if it has all its records; otherwise Damaged
+// lists it. Without a backup it counts as lost: if it was moved, or the bucket keeps versions, put it back first. One
+// that an incomplete restore did not find can be put back until its records are given up, or a backup has some of them.
 //
 // No object counts as lost in a bucket that the store refuses. Mend then ends with the error of Upload: ErrFenced, or
 // a *MissingError for an incomplete copy of the bucket. The files on the disk have been replaced by then.
@@ -86,6 +87,14 @@ func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendR
 			report.Uploaded = append(report.Uploaded, file)
 		}
 		return !left
+	})
+	s.ledger.Read(func(c *catalog.Catalog) { // a verification of the disk alone does not name absent objects
+		for _, pack := range s.coordinator.OnlyDamaged(c) {
+			f, _ := c.PackFile(pack)
+			if key := cold.Key(f.Claim, pack); objects && !slices.Contains(report.Damaged, key) {
+				report.Damaged = append(report.Damaged, key)
+			}
+		}
 	})
 	return report, err
 }
@@ -154,6 +163,9 @@ func (s *Store) refill(ctx context.Context, backup *View, report *MendReport) (o
 	}
 	if objects, err = s.lookIntoBucket(ctx); err != nil {
 		return false, err
+	}
+	if objects && backup == nil {
+		s.coordinator.GiveUpAbsent()
 	}
 	if before := s.lacks(objects); before > 0 {
 		err = s.cutMended(ctx, s.copiesIn(backup), objects)

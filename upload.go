@@ -290,7 +290,8 @@ func (u *uploads) uploading(goal *mover.Goal, act uint64, moved bool) (again <-c
 // uploads, like Upload. If the bucket belongs to neither this store nor a copy of it, the error is ErrFenced.
 //
 // If the head of the bucket, the object "owner", is missing, AdoptBucket writes it anew. A damaged head has to be
-// removed first.
+// removed first. An empty bucket may be a disk that is not mounted, so it is refused with ErrFenced while records on
+// this disk are damaged, unless Options.NewBucket is set.
 //
 // Call it also to confirm that a store which was copied or moved has no other copy in use: see EventMoved.
 // With a Lease it does no more than that: it never takes the bucket from another machine.
@@ -307,6 +308,9 @@ func (s *Store) AdoptBucket(ctx context.Context) error {
 			m.Bucket.Home.Confirm()
 		}
 		return cmp.Or(s.Turn().Lost, s.Upload(ctx))
+	}
+	if err := s.uploads.mayAdopt(ctx); err != nil {
+		return err
 	}
 	s.journal.GetReady()
 	m.Adopt()

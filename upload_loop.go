@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/mover"
 	"github.com/aof2/aof/internal/tail"
+	"github.com/aof2/aof/internal/tier/cold"
 )
 
 // The least time from the start of one upload to the start of the next.
@@ -116,11 +116,8 @@ func newRhythm(u *uploads) *rhythm {
 		r.every, catchesUp = 0, false
 	case 0: // opening alone does not change the format of a store, and a copy leaves the bucket to the original
 		r.every, r.unsure, r.began = promptEvery, true, time.Now()
-		s.ledger.Read(func(c *catalog.Catalog) {
-			last, _ := c.LifeAt(math.MaxUint64) // only this version knows lives
-			r.known, catchesUp = c.Changed(), last.First != 0
-		})
-		catchesUp = catchesUp && !u.mover.Bucket.Home.Elsewhere()
+		s.ledger.Read(func(c *catalog.Catalog) { r.known = c.Changed() })
+		catchesUp = u.mayCatchUp()
 	}
 	r.behind = catchesUp && s.Stats().OnlyHere.Records > 0
 	return r
@@ -158,7 +155,7 @@ func (r *rhythm) run(ctx context.Context) {
 // askBucket ends the default rhythm if an earlier version has begun the bucket, or if the bucket is not this store's.
 func (r *rhythm) askBucket(ctx context.Context) error {
 	err := r.mover.Visit(ctx)
-	if err != nil && !mover.IsFenced(err) {
+	if err != nil && !mover.IsFenced(err) || errors.Is(err, cold.ErrNoHead) { // its disk may be mounted later
 		return translate(err)
 	}
 	state := r.mover.Bucket.Head.State()

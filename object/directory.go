@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,13 +29,15 @@ const copyBytes = 256 << 10
 // system's locks do not reach other machines, they apply on one machine only. If the lock stays taken for longer than a
 // moment, the error is ErrUnavailable, and nothing has happened. Content is written and synced without the lock.
 //
-// If the directory is moved away or replaced while it is in use, every call is ErrUnavailable until it is back.
+// If the directory is moved away or replaced while it is in use, every call is ErrUnavailable until it is back. It is
+// in use once an object was found or put. Before that it may be a mount point, so one that replaces it is accepted.
 //
 // A directory that does not exist is an empty bucket, whose ErrNotFound is also fs.ErrNotExist. Only the first put
 // creates it. So merely looking never creates a directory where a disk is not mounted or a name is misspelled.
 type Directory struct {
 	path    string                  // "" where the tree was given
 	tree    atomic.Pointer[fsys.FS] // nil as long as there is none: see begin
+	inUse   atomic.Bool             // an object was found or put, so the tree is never exchanged
 	changes chan struct{}           // holds one value while nobody in this process changes names
 
 	mu struct {
@@ -78,22 +81,29 @@ func newDirectory() *Directory {
 // begin opens the tree if that has not been done. One that is not there is made, or is fs.ErrNotExist. One that is open and has
 // lost its name is not used any more: what is put there nobody finds who opens the directory, and what others have put is missing.
 func (d *Directory) begin(create bool) error {
-	if d.tree.Load() != nil {
-		return d.fs().Lost()
+	old := d.tree.Load()
+	var lost error
+	if old != nil {
+		if lost = (*old).Lost(); lost == nil || d.inUse.Load() || d.path == "" {
+			return lost
+		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.tree.Load() != nil {
+	if d.tree.Load() != old {
 		return nil
 	}
 	if d.mu.closed {
 		return fs.ErrClosed
 	}
-	tree, err := fsys.Dir(d.path, create)
-	if err == nil {
-		d.tree.Store(&tree)
+	tree, err := fsys.Dir(d.path, create && old == nil)
+	if err != nil {
+		return cmp.Or(lost, err)
 	}
-	return err
+	if d.tree.Store(&tree); old != nil {
+		_ = (*old).Close() // nothing was written there
+	}
+	return nil
 }
 
 // fs is the tree. Every verb begins before it uses that.
@@ -132,6 +142,7 @@ func (d *Directory) put(ctx context.Context, key string, body Body, opts PutOpti
 	if err := d.begin(true); err != nil {
 		return Info{}, err
 	}
+	d.inUse.Store(true)
 	t, err := d.temporary()
 	if err != nil {
 		return Info{}, err

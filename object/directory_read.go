@@ -114,6 +114,7 @@ func (d *Directory) open(ctx context.Context, op, key string) (fsys.File, error)
 	if notThere(err) {
 		return nil, &Error{Op: op, Key: key, Kind: ErrNotFound}
 	}
+	d.inUse.Store(true)
 	return f, err
 }
 

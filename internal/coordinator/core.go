@@ -60,6 +60,7 @@ type core struct {
 		refills  map[uint64]bool      // packs without a hot file for which the source was asked
 		asked    bool                 // a caller wants damage to be mended
 		objects  bool                 // damaged objects are mended too, while that caller waits
+		givesUp  bool                 // see GiveUpAbsent
 		mending  bool                 // a file or a pack is being examined for mending
 		source   Source               // supplies records that cannot be read here; nil for none
 		merging  merges               // the merger's state that other goroutines read

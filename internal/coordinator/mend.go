@@ -15,6 +15,7 @@ import (
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
+	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
@@ -46,11 +47,18 @@ func (c *Coordinator) LookAgain(from Source, objects bool) {
 	c.cfg.Journal.FilesMayBeFree()
 }
 
+// GiveUpAbsent makes the records of absent objects count as lost, until Looked.
+func (c *Coordinator) GiveUpAbsent() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.givesUp = true
+}
+
 // Looked ends what LookAgain has begun.
 func (c *Coordinator) Looked() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.source, c.mu.objects = nil, false
+	c.mu.source, c.mu.objects, c.mu.givesUp = nil, false, false
 }
 
 // Looks reports whether a file is being looked at, or is still to be, for records that its pack lacks.
@@ -285,6 +293,9 @@ func (ct *cutter) remake(k *packer, runs []catalog.Run, p *catalog.PackState, la
 	if err == nil {
 		err = ct.checkBadSector(p, k.missing)
 	}
+	if err == nil && ct.objectMayReturn(p, k.missing) {
+		return ct.unwrite(k.pack)
+	}
 	if err != nil {
 		err = fmt.Errorf("cut %s again: %w", name, errors.Join(err, ct.unwrite(k.pack)))
 		if k.file == nil && errors.Is(err, fsys.ErrNoSpace) {
@@ -316,6 +327,23 @@ func (ct *cutter) awaitsObject(p *catalog.PackState, runs []catalog.Run, lacks [
 		all := catalog.Range{Ordinal: r.Ordinal, First: r.First, Last: r.Last}
 		return !catalog.Within(p.Missing, all) || !catalog.Within(lacks, all)
 	})
+}
+
+// objectMayReturn reports whether a pack stays because the new pack would lack records that its object has, and that
+// object is absent rather than damaged. It may have been moved, or its disk may not be mounted. Only a repair without a
+// backup, the first step of giving records up, counts it as lost.
+func (ct *cutter) objectMayReturn(p *catalog.PackState, lacks []catalog.Range) bool {
+	var f catalog.PackFile
+	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) { f, _ = cat.PackFile(p.Pack) })
+	ct.mu.Lock()
+	ordered := ct.mu.givesUp
+	ct.mu.Unlock()
+	loses := slices.ContainsFunc(lacks, func(r catalog.Range) bool { return !catalog.Within(p.Missing, r) })
+	if ordered || !loses || !f.Uploaded || ct.mover.Bucket == nil {
+		return false
+	}
+	err := ct.mover.Bucket.Packs.Has(ct.mover.Context(), locator.Object(p.Pack, f))
+	return !errors.Is(err, cold.ErrForeign)
 }
 
 // checkBadSector returns why a pack stays although a new pack is ready that lacks these records. They may lie in a bad

@@ -88,7 +88,7 @@ func (m *Mover) Turns() uint64 {
 }
 
 // IsFenced reports whether an error says that the bucket is not this store's, or no longer. After such an error nothing
-// is retried in this life.
+// is retried in this life, unless the bucket may not be mounted yet: see memo.unmounted.
 func IsFenced(err error) bool {
 	for _, final := range []error{cold.ErrFenced, cold.ErrOtherStore, cold.ErrNoHead} {
 		if errors.Is(err, final) {
@@ -104,6 +104,7 @@ func (m *Mover) Retry() {
 	m.Bucket.Packs.RetryNow()
 	m.mu.Lock()
 	m.mu.errs = [moves]error{}
+	m.mu.expectMountLocked()
 	clear(m.mu.confirm.rechecked)
 	clear(m.mu.confirm.skipUntil)
 	m.mu.confirm.vain = 0
@@ -290,6 +291,7 @@ func (m *Mover) do(move Move, r *retries) {
 	case IsFenced(err):
 		if !m.mu.adopt && m.mu.adoptions == adoptions { // otherwise an adoption is ending the fence, or has ended it
 			m.mu.fenced = err
+			m.mu.unmounted = move.Kind == Look && errors.Is(err, cold.ErrNoHead) && adoptions == 0 && m.Bucket.Lease == nil
 		}
 	case err == nil && (move.Kind == Claim || move.Kind == Ship || move.Kind == ConfirmBucket):
 		m.Copies.confirmBucketLocked()

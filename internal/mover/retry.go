@@ -77,8 +77,20 @@ func (r *retries) forget() {
 	if time.Now().Before(at) {
 		return
 	}
+	if r.failed[Look] {
+		r.m.mu.Lock()
+		r.m.mu.expectMountLocked()
+		r.m.mu.Unlock()
+	}
 	if r.failed = [moves]bool{}; hurries {
 		r.m.Bucket.Packs.RetrySoon()
+	}
+}
+
+// expectMountLocked lifts the fence of a bucket that had no manifest when it was first read, so that it is read again.
+func (n *memo) expectMountLocked() {
+	if n.unmounted {
+		n.fenced, n.unmounted = nil, false
 	}
 }
 

@@ -112,6 +112,7 @@ type memo struct {
 
 	adopt     bool // a caller has asked to adopt the bucket
 	adoptions int  // how many adoptions were begun
+	unmounted bool // fenced only says that no manifest was found yet: the bucket's disk may be mounted later
 }
 
 // note sets a field of the memo, and reports whether its value changed.
