@@ -63,7 +63,8 @@ func (w *watcher) failed(op, key string, err error, opts object.PutOptions) erro
 	if cause := w.cause(); cause != nil {
 		return &object.Error{Op: op, Key: key, Kind: object.ErrUnavailable, Err: cause}
 	}
-	e := &object.Error{Op: op, Key: key, Err: &answer{err}}
+	response := &answer{err: err}
+	e := &object.Error{Op: op, Key: key, Err: response}
 	var api smithy.APIError
 	if errors.As(err, &api) {
 		e.Code = api.ErrorCode()
@@ -72,6 +73,10 @@ func (w *watcher) failed(op, key string, err error, opts object.PutOptions) erro
 	e.Kind = kindOf(e.Code, status, err)
 	e.RetryAfter = retryAfter(err)
 	if code, said := codeOfStatus[status]; said && kindOfCode[e.Code] == nil {
+		// For a response without an error document, the client derives a code and a message from the status.
+		if api != nil && api.ErrorMessage() != http.StatusText(status) {
+			response.own = e.Code
+		}
 		e.Code = code
 	}
 	if e.Code == "" && untrusted(err) {
@@ -107,7 +112,10 @@ func (w *watcher) failed(op, key string, err error, opts object.PutOptions) erro
 
 // answer is an error of the client that begins with what was said. The client has that at the end, behind what it did and
 // the numbers by which the server knows the request.
-type answer struct{ err error }
+type answer struct {
+	err error
+	own string // the server's code, if object.Error has a general one in its place
+}
 
 func (e *answer) Unwrap() error { return e.err }
 
@@ -119,6 +127,8 @@ func (e *answer) Error() string {
 		got    *smithyhttp.ResponseError
 	)
 	switch status := statusOf(e.err); {
+	case e.own != "" && errors.As(e.err, &said):
+		return fmt.Sprintf("%s (code %s, status %d)", said.ErrorMessage(), e.own, status)
 	case status == http.StatusRequestEntityTooLarge && errors.As(e.err, &got):
 		return fmt.Sprintf("%.60q answers with status %d: the object is too large", cmp.Or(got.Response.Header.Get("Server"), "the server"), status)
 	case errors.As(e.err, &said) && said.ErrorMessage() != "" && errors.As(e.err, &known):

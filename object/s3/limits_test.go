@@ -87,3 +87,21 @@ func TestABucketOfS3ExpressIsListedByAnyPrefix(t *testing.T) {
 		t.Errorf("got %q", keys)
 	}
 }
+
+func TestAnErrorKeepsTheCodeAndMessageOfTheBucket(t *testing.T) {
+	const body = "<Error><Code>VendorCode</Code><Message>the vendor's reason</Message></Error>"
+	for _, status := range []int{400, 403, 404, 409, 412, 413, 429, 500, 501, 503, 507} {
+		st, _ := open(t, s3.Config{}, func(*http.Request) (*http.Response, error) { return response(status, body), nil })
+		_, put := st.Put(ctx, "owner", object.Bytes([]byte("x")), object.PutOptions{IfMatch: "1"})
+		_, _, get := st.Get(ctx, "owner", object.Range{})
+		errs := []error{put, get, st.Delete(ctx, "owner")}
+		for _, err := range st.List(ctx, "packs/") {
+			errs = append(errs, err)
+		}
+		for _, err := range errs {
+			if err == nil || !strings.Contains(err.Error(), "VendorCode") || !strings.Contains(err.Error(), "vendor's reason") {
+				t.Errorf("status %d: %v", status, err)
+			}
+		}
+	}
+}
