@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/retention"
 	"github.com/aof2/aof/internal/segment"
+	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
 	"github.com/aof2/aof/object"
 )
@@ -122,6 +124,8 @@ func (f *eventFeed) log(e *Event) {
 	level := slog.LevelInfo
 	switch {
 	case e.Err != nil, e.Kind == EventUpgraded: // an upgrade cannot be undone
+		level = slog.LevelWarn
+	case e.Kind == EventProbed && strings.HasPrefix(e.Detail, cold.Limited):
 		level = slog.LevelWarn
 	case e.Stream != "":
 		level = slog.LevelDebug

@@ -3,6 +3,7 @@ package aofcmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/object"
 	"github.com/aof2/aof/object/location"
 )
@@ -19,24 +21,28 @@ func (a *app) probeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "probe URL",
 		Short: "Test a bucket before a store relies on it",
-		Long: `Put a small object into a bucket, read it, try to replace it when that must be refused
-and with a wrong checksum, delete it, and put it once more. Where only one put may
-succeed, several are sent at once. If a step does not work, probe says which one and what to do about it,
-and exits with 4. It needs no store, and does no harm to a store in the same bucket. A
-store runs the same test after it is opened, before its first change to the bucket.
+		Long: `Test a bucket with a small object, in every way that a store uses it: puts with and without
+conditions (several at once), reads, listings, checksums and deletes. It needs no store, and
+does no harm to a store or another probe in the same bucket. A store runs the same test after
+it is opened, before its first change to the bucket. The result is one of these:
+
+  usable                    exit code 0
+  usable, with limitations  exit code 0, and a warning for each limitation
+  not usable                exit code 4, with the step that failed and what to do about it
+  unavailable               exit code 4: requests still failed after retries, so try again
 
 URL has the form of the setting cold: file:///directory or s3://bucket/prefix. The
 directory is created if it does not exist. Try it as the user that the store's program runs
 as: root may write where that user may not.
 
-With --json, step is the first step that failed, advice is what to do about it, and
-problem is the answer of the bucket. All three are absent if everything works.
-stale is there if the old object was shown after it had been replaced, as by a cache.
-marks_count is there if the server creates nothing where an object was deleted, as some
-do in a bucket that keeps versions. A store gets along with that:
-  {"url":"s3://b/p","ok":false,"write":true,"read":true,"if_absent":true,
-   "if_match":true,"stale":true,"checksum":true,"delete":false,"marks_count":true,
-   "step":"delete","advice":"why","problem":"why"}`,
+With --json, usable is the verdict and limitations has the warnings. ok is false if a step
+failed, even one that a store can do without. Then step is the first that failed, advice is
+what to do about it, and problem is the response of the bucket. stale is set if the old object
+was shown after it had been replaced, as by a cache. marks_count is set if the server creates
+nothing where an object was deleted, as some do in a versioned bucket:
+  {"url":"s3://b/p","usable":true,"limitations":["what"],"ok":false,"write":true,
+   "read":true,"if_absent":true,"if_match":true,"stale":true,"checksum":true,
+   "delete":false,"marks_count":true,"step":"delete","advice":"why","problem":"why"}`,
 		Example: "  aof probe s3://backups/orders\n  aof probe 's3://b/p?endpoint=http://localhost:9000' --json\n  aof probe file:///mnt/bucket",
 		Args:    arguments(1, 1, "URL"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return a.probe(cmd.Context(), args[0]) },
@@ -58,6 +64,9 @@ type probeReport struct {
 	Step     string `json:"step,omitempty"`
 	Advice   string `json:"advice,omitempty"`
 	Problem  string `json:"problem,omitempty"`
+
+	Usable      bool     `json:"usable"`
+	Limitations []string `json:"limitations,omitempty"`
 }
 
 // probePrefix is where a probe has its objects, beside those of a store.
@@ -73,12 +82,32 @@ func (a *app) probe(ctx context.Context, url string) error {
 		if dir, isDir := strings.CutPrefix(bucket.Address(), "file://"); isDir {
 			tidy = tidies(a.note, filepath.FromSlash(dir))
 		}
-		found, err := object.ProbeStore(ctx, bucket, probePrefix)
-		if err != nil {
-			return bucketFailure("the bucket gives no answer", err, "look at the host, the port, and http or https in the URL, and whether this machine reaches them")
-		}
-		return a.probed(url, found)
+		return a.probeBucket(ctx, url, bucket)
 	})
+}
+
+// probeBucket runs the test that a store runs, with the same retries.
+func (a *app) probeBucket(ctx context.Context, url string, bucket object.Store) error {
+	tier := cold.Open(cold.Config{Store: bucket})
+	defer func() { _ = tier.Close() }() // it has read no pack
+	found, err := tier.Examine(ctx)
+	if failed, ok := errors.AsType[*object.Error](err); ok && failed.Code != "" {
+		return bucketFailure("the bucket is unavailable for now, so the probe has no result", failed,
+			"try again later")
+	}
+	if err != nil {
+		return bucketFailure("the bucket gives no answer", bucketCause(err),
+			"look at the host, the port, and http or https in the URL, and whether this machine reaches them")
+	}
+	return a.probed(url, found)
+}
+
+// bucketCause returns the bucket's own error, without the context that the retries have added.
+func bucketCause(err error) error {
+	if cause, ok := errors.AsType[*object.Error](err); ok {
+		return cause
+	}
+	return err
 }
 
 // tidies returns what removes from a directory all that a probe makes there besides its object: made by root, it would keep out the program that
@@ -105,14 +134,13 @@ func (a *app) probed(url string, found object.Probe) error {
 	report := probeReport{
 		URL: url, OK: found.OK(), Write: found.Write, Read: found.Read, IfAbsent: found.IfAbsent, IfMatch: found.IfMatch,
 		Checksum: found.Checksum, Delete: found.Delete, Marks: found.MarksCount, Step: found.Step, Advice: found.Advice,
-		Stale: found.Stale,
+		Stale: found.Stale, Usable: found.Usable(), Limitations: found.Limitations(),
 	}
 	if found.Err != nil {
-		report.Problem = plain(found.Err)
+		report.Problem = plain(bucketCause(found.Err))
 	}
-	if found.MarksCount {
-		a.note("the bucket keeps versions, and its server creates nothing where an object was deleted. A store gets along with that. " +
-			"Before another store uses the same prefix, delete all versions and delete markers below it")
+	for _, limitation := range report.Limitations {
+		fmt.Fprintf(a.err, "aof: warning: %s\n", limitation)
 	}
 	return errors.Join(report.verdict(), a.report(report, report.text))
 }
@@ -136,17 +164,29 @@ func (r *probeReport) text(w io.Writer) {
 			continue
 		}
 		rows = append(rows, s.name+"\t"+no)
-		if s.name == r.Step { // which ended the probe
+		if s.name == "write" { // which ended the probe
 			no = "not tried"
 		}
 	}
 	table(w, rows...)
+	switch {
+	case !r.Usable:
+		fmt.Fprintln(w, "\nA store cannot use this bucket.")
+	case len(r.Limitations) > 0:
+		fmt.Fprintln(w, "\nThe bucket is usable, with limitations.")
+	}
 }
 
-// verdict is the failure that the first step is which did not work.
+// verdict returns the failure for a bucket that is not usable.
 func (r *probeReport) verdict() error {
-	if r.OK {
+	if r.Usable {
 		return nil
+	}
+	if len(r.Limitations) > 0 { // the essential steps have passed: see object.Probe.Usable
+		return &failure{
+			code: exitUnavailable, what: "the bucket does not say whether an object is absent",
+			do: "allow s3:ListBucket for the bucket",
+		}
 	}
 	f := &failure{code: exitUnavailable, what: "step " + r.Step + " does not work", do: r.Advice}
 	if r.Problem != "" {

@@ -30,22 +30,28 @@ type Probe struct {
 	// Stale says that a get or a head has shown the old object after a put had replaced it. That fails the step "fresh".
 	Stale bool
 
+	// These findings fail no step, so OK ignores them. Limitations describes their consequences.
+	ListFails       bool // a listing was refused
+	ListLags        bool // a listing lacked an object that could already be read
+	HidesAbsent     bool // reading an absent object is ErrDenied instead of ErrNotFound
+	CachesAbsent    bool // an object was still ErrNotFound after it had been created
+	MatchesAbsent   bool // a put with IfMatch succeeds although there is no object
+	NeedsConditions bool // a put without a condition is refused
+	RefusesEmpty    bool // a put of an empty object is refused
+
 	// Step is the first of "write", "read", "if absent", "if match", "fresh", "checksum", "delete" that failed, or "".
 	Step   string
 	Err    error  // the error there; nil if the store reported success but did something else
 	Advice string // what to do about it
 }
 
-// OK reports whether everything works.
+// OK reports whether every step has passed. A store that is not OK may still be Usable.
 func (p Probe) OK() bool { return p.Step == "" }
 
 // String says what works, or what does not, with the advice.
 func (p Probe) String() string {
-	if p.OK() && p.MarksCount {
-		return works + "; " + marksCount
-	}
 	if p.OK() {
-		return works
+		return strings.Join(append([]string{works}, p.Limitations()...), "; ")
 	}
 	s := fmt.Sprintf("%s does not work: %s", p.Step, p.Advice)
 	if p.Err != nil {
@@ -56,8 +62,8 @@ func (p Probe) String() string {
 
 const (
 	works      = "writes, reads, put-if-absent, put-if-match, checksums, and deletes work"
-	marksCount = "the bucket keeps versions, and its server refuses to create an object where one was deleted: a log gets along with that, " +
-		"but before another one can use the same prefix, all versions and delete markers there have to be deleted"
+	marksCount = "the bucket keeps versions, and its server cannot create an object where one was deleted, so " +
+		"before another log uses the same prefix, delete all versions and delete markers below it"
 )
 
 // ProbeStore tests a store with a small object below prefix, which it deletes again. It returns an error only if the
@@ -68,10 +74,6 @@ const (
 func ProbeStore(ctx context.Context, s Store, prefix string) (Probe, error) {
 	key := strings.TrimSuffix(prefix, "/") + "/" + strings.ToLower(rand.Text())
 	found, err := ProbeKey(ctx, s, key)
-	if err == nil && found.Write && found.Delete {
-		p := prober{ctx: ctx, store: s, key: key}
-		found.MarksCount, err = p.again()
-	}
 	if err != nil {
 		_ = s.Delete(ctx, key) // as far as that goes; nobody will meet this key again
 	}
@@ -82,7 +84,7 @@ func ProbeStore(ctx context.Context, s Store, prefix string) (Probe, error) {
 // this one takes the object over, and deletes it. After an error the object may exist, now or later.
 //
 // If the key is taken because an object was deleted there (MarksCount), the probe goes on with a key that begins with this one
-// and that nobody had before. It does not look for MarksCount otherwise.
+// and that nobody had before.
 func ProbeKey(ctx context.Context, s Store, key string) (Probe, error) {
 	p := prober{ctx: ctx, store: s, key: key}
 	found, err := p.all()
@@ -101,11 +103,14 @@ func (p *prober) all() (Probe, error) {
 	}{
 		{"write", &p.found.Write, p.write},
 		{"read", &p.found.Read, p.read},
+		{"list", new(bool), p.list},
 		{"if absent", &p.found.IfAbsent, p.ifAbsent},
 		{"if match", &p.found.IfMatch, p.ifMatch},
 		{"fresh", new(bool), p.fresh},
 		{"checksum", &p.found.Checksum, p.checksum},
 		{"delete", &p.found.Delete, p.delete},
+		{"absent", new(bool), p.absent},
+		{"recreate", new(bool), p.recreate},
 	} {
 		wrong, err := step.try()
 		if err != nil && !Refused(err) {
@@ -134,7 +139,8 @@ type prober struct {
 	sums    bool     // the store tells of its checksum
 	old     struct { // the answers for the first object
 		body    []byte
-		version string
+		version string // from a head
+		read    string // the version from a get
 	}
 	found Probe
 }
@@ -142,7 +148,7 @@ type prober struct {
 // text is a content that no other object has, so that no two versions are the same.
 func text() []byte { return []byte("a probe: " + rand.Text()) }
 
-// put is a put with a condition: a policy may forbid those without.
+// put puts the object, and notes its new version.
 func (p *prober) put(body Body, opts PutOptions) error {
 	return p.spaced(func() error {
 		info, err := p.store.Put(p.ctx, p.key, body, opts)
@@ -206,20 +212,8 @@ func (p *prober) write() (string, error) {
 	return "", p.put(Bytes(p.body), PutOptions{IfMatch: left.Version})
 }
 
-// again puts an object where one was deleted, and tells whether that is refused although there is none.
-func (p *prober) again() (marksCount bool, err error) {
-	err = p.put(Bytes(text()), PutOptions{IfAbsent: true})
-	if errors.Is(err, ErrExists) {
-		_, err = p.store.Head(p.ctx, p.key)
-		marksCount = errors.Is(err, ErrNotFound)
-	}
-	if err == nil {
-		err = p.spaced(func() error { return p.store.Delete(p.ctx, p.key) })
-	}
-	if Refused(err) { // what else it may mean was found out before
-		err = nil
-	}
-	return marksCount, err
+func (p *prober) remove() error {
+	return p.spaced(func() error { return p.store.Delete(p.ctx, p.key) })
 }
 
 // readOnly finds out whether what cannot be written can at least be read.
@@ -240,7 +234,7 @@ func (p *prober) read() (string, error) {
 	if !bytes.Equal(got, p.body) || !bytes.Equal(part, p.body[2:7]) {
 		return "the object that was read is not the one that was put: something between this machine and the store changes or caches answers", nil
 	}
-	p.sums, p.old.body = info.HasChecksum, got
+	p.sums, p.old.body, p.old.read = info.HasChecksum, got, info.Version
 	info, err = p.store.Head(p.ctx, p.key) // a cache keeps this answer too
 	p.old.version = info.Version
 	return "", err
@@ -277,12 +271,16 @@ func (p *prober) ifAbsent() (string, error) {
 }
 
 func (p *prober) ifMatch() (string, error) {
-	former := p.version
+	current, former := p.version, p.version
+	if p.found.IfAbsent {
+		// A failover replaces the version that a get has reported, which a proxy may have rewritten.
+		former = cmp.Or(p.old.read, current)
+	}
 	replaced := p.race(PutOptions{IfMatch: former})
 	if replaced != 1 { // then it is not known what is there
 		err := p.put(Bytes(text()), PutOptions{IfMatch: former})
 		if errors.Is(err, ErrChanged) {
-			err = p.changedBefore(former)
+			err = p.changedBefore(current)
 		}
 		if err != nil {
 			return "the store does not replace an object although it was told the version that the store itself reports: use a server that " +
@@ -304,7 +302,7 @@ func (p *prober) ifMatch() (string, error) {
 // its condition is met: that is ErrChanged.
 func (p *prober) changedBefore(former string) error {
 	info, err := p.store.Head(p.ctx, p.key)
-	if err == nil && info.Version == former {
+	if err == nil && (info.Version == former || info.Version == p.old.version) {
 		return &Error{Op: "put", Key: p.key, Kind: ErrChanged, Err: errors.New("it is the version that the store tells of")}
 	}
 	p.version = info.Version
@@ -328,7 +326,7 @@ func (p *prober) checksum() (string, error) {
 }
 
 func (p *prober) delete() (string, error) {
-	if err := p.spaced(func() error { return p.store.Delete(p.ctx, p.key) }); err != nil {
+	if err := p.remove(); err != nil {
 		return "", err
 	}
 	_, err := p.store.Head(p.ctx, p.key)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"strings"
@@ -201,7 +202,7 @@ func TestAProbeTakesOverWhatOneHasLeft(t *testing.T) {
 func TestAProbeWhereADeletedObjectKeepsItsKey(t *testing.T) {
 	m := objecttest.NewMemory()
 	m.Behave(objecttest.Server{MarksCount: true})
-	for _, known := range []bool{false, true, true} {
+	for _, known := range []bool{true, true} {
 		if p, err := object.ProbeKey(ctx, m, "probe/key"); err != nil || !p.OK() || p.MarksCount != known || len(m.Keys()) > 0 {
 			t.Fatalf("%+v, %v, and %q is there", p, err, m.Keys())
 		}
@@ -252,6 +253,20 @@ func (a again) Head(ctx context.Context, key string) (object.Info, error) {
 		return a.Memory.Head(ctx, key)
 	}
 	return info, err
+}
+
+func (a again) List(ctx context.Context, prefix string) iter.Seq2[object.Info, error] {
+	return func(yield func(object.Info, error) bool) {
+		for info, err := range a.Memory.List(ctx, prefix) {
+			if errors.Is(err, object.ErrUnavailable) {
+				a.Memory.List(ctx, prefix)(yield)
+				return
+			}
+			if !yield(info, err) {
+				return
+			}
+		}
+	}
 }
 
 func (a again) Delete(ctx context.Context, key string) error {

@@ -3,8 +3,10 @@ package s3_test
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -37,6 +39,10 @@ func (o fakeObject) tag() string { return fmt.Sprintf(`"%x"`, object.Checksum([]
 // RoundTrip answers without a network.
 func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer := httptest.NewRecorder()
+	if r.Body == nil { // a server would see an empty one
+		r = r.Clone(r.Context())
+		r.Body = http.NoBody
+	}
 	f.ServeHTTP(answer, r)
 	return answer.Result(), r.Context().Err()
 }
@@ -46,6 +52,10 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	f.counts[r.Method]++
 	f.mu.Unlock()
+	if r.URL.Query().Has("list-type") {
+		f.list(w, r.URL.Query().Get("prefix"))
+		return
+	}
 	switch r.Method {
 	case http.MethodPut:
 		f.put(w, r)
@@ -68,6 +78,18 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		http.ServeContent(w, r, "", time.Time{}, strings.NewReader(o.body))
 	}
+}
+
+func (f *fake) list(w io.Writer, prefix string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	fmt.Fprint(w, "<ListBucketResult>")
+	for _, path := range slices.Sorted(maps.Keys(f.objects)) {
+		if key := strings.TrimPrefix(path, "/bucket/"); strings.HasPrefix(key, prefix) {
+			fmt.Fprintf(w, "<Contents><Key>%s</Key></Contents>", key)
+		}
+	}
+	fmt.Fprint(w, "</ListBucketResult>")
 }
 
 func (f *fake) put(w http.ResponseWriter, r *http.Request) {

@@ -2,6 +2,7 @@ package bucket_test
 
 import (
 	"errors"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -92,7 +93,7 @@ func TestEachLifeProbesTheBucketOnce(t *testing.T) {
 	})
 }
 
-// A store that may not delete may upload: objects of dropped packs stay, and so does the one object of the probes.
+// A store that may not delete may upload: objects of dropped packs stay, and so does the object of each probe.
 func TestUploadsGoOnWhereNothingMayBeDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bucket := objecttest.NewMemory()
@@ -107,7 +108,7 @@ func TestUploadsGoOnWhereNothingMayBeDeleted(t *testing.T) {
 		}
 		kit.ExpectRecords(t, st, 1, last)
 		left := len(keysOf(bucket, "probe/"))
-		if found := probed(); left != 1 || len(found) != 3 ||
+		if found := probed(); left != 3 || len(found) != 3 ||
 			!strings.Contains(found[2].Detail, "objects of dropped packs stay") {
 			t.Errorf("%d objects of probes, found %+v", left, found)
 		}
@@ -250,10 +251,11 @@ func TestWhatAFirstUploadCosts(t *testing.T) {
 		bucket, o := kit.WithBucket()
 		d, s, _ := kit.Active(t, o)
 		for life, want := range []objecttest.Counts{
-			{objecttest.Put: 11 + 3, objecttest.Get: 3 + 2, objecttest.Head: 3 + 1, objecttest.Delete: 1},
+			{objecttest.Put: 14 + 3, objecttest.Get: 5 + 2, objecttest.Head: 3 + 1, objecttest.Delete: 2},
 			// Of a snapshot that the former life may have left.
-			{objecttest.Put: 11 + 3, objecttest.Get: 3 + 2, objecttest.Head: 3 + 1, objecttest.Delete: 1 + 1},
+			{objecttest.Put: 14 + 3, objecttest.Get: 5 + 2, objecttest.Head: 3 + 1, objecttest.Delete: 2 + 1},
 		} {
+			want[objecttest.List] = 2
 			before := bucket.Requests()
 			upload(t, s, 1, 100)
 			got := bucket.Requests()
@@ -266,6 +268,24 @@ func TestWhatAFirstUploadCosts(t *testing.T) {
 			s, _ = kit.Reopen(t, d, s, o)
 		}
 	})
+}
+
+func TestALimitationOfTheBucketIsLoggedAsAWarning(t *testing.T) {
+	t.Parallel()
+	for _, limited := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			bucket, o := kit.WithBucket()
+			bucket.Behave(objecttest.Server{ForgetsChecksums: limited})
+			var log strings.Builder
+			o.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+			_, s, _ := kit.Active(t, o)
+			upload(t, s, 1, 100)
+			kit.Expect(t, "close", s.Close(), nil)
+			if strings.Contains(log.String(), "usable, with limitations") != limited {
+				t.Errorf("limited is %t, and the warnings are %q", limited, &log)
+			}
+		})
+	}
 }
 
 // versioned is a bucket whose server creates no object where one was deleted.

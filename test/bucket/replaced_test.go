@@ -181,7 +181,7 @@ func TestOnlyABucketThatMovedIsListed(t *testing.T) {
 			kit.Expect(t, "close", s.Close(), nil)
 			bucket.Behave(objecttest.Server{Address: row.address})
 			s = d.Open(kit.Roomy(bucket))
-			before := bucket.Requests()[objecttest.List]
+			before := bucket.Requests()[objecttest.List] + 2 // the probe lists its own objects
 			upload(t, s, 20, 800)
 			if lists := bucket.Requests()[objecttest.List] - before; lists != row.lists {
 				t.Errorf("at %q it was listed %d times, not %d", row.address, lists, row.lists)

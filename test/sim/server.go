@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"strings"
 
 	"github.com/aof2/aof/object/objecttest"
 )
@@ -20,7 +21,7 @@ const (
 
 var serverNames = [servers]string{"honest", "no-condition", "no-checksum", "no-delete"}
 
-// probeKey is the one object that may change where conditions mean nothing.
+// probeKey is the prefix of the only objects that may change where conditions mean nothing.
 const probeKey = "probe/claim"
 
 // serve makes the bucket that of the life's server.
@@ -50,7 +51,7 @@ func (l *life) leave() *Violation {
 	for _, key := range append(is.Keys(), was.Keys()...) {
 		now, there := is.Data(key)
 		before, had := was.Data(key)
-		if key != probeKey && (there != had || !bytes.Equal(now, before)) {
+		if !strings.HasPrefix(key, probeKey) && (there != had || !bytes.Equal(now, before)) {
 			return violation("careless", "%s was changed, in a bucket whose server honours no conditions", key)
 		}
 	}

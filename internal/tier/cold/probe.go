@@ -7,20 +7,26 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/object"
 )
 
 const (
-	// probeKey is the key of every probe's object. A probe leaves the object behind if it is interrupted, if its requests
-	// arrive late, or if it may not delete. The next probe takes the object over. If deleted objects keep their keys,
-	// further keys with this prefix are used.
+	// probeKey is the prefix of every probe's key. Each probe has a key of its own, so that several can run at once.
 	probeKey = "probe/claim"
-	// maxProbeBytes is an upper bound of the bytes that are read of that object.
+	// maxLeftovers is how many objects of earlier probes one probe deletes.
+	maxLeftovers = 8
+	// listWithin limits a listing of the probe, with its retries.
+	listWithin = 5 * time.Second
+	// Limited begins the result of Probe for a bucket that has limitations.
+	Limited = "the bucket is usable, with limitations: "
+	// maxProbeBytes is an upper bound of the bytes that are read of a probe's object.
 	maxProbeBytes = 16 << 10
 )
 
@@ -32,26 +38,19 @@ const (
 // If the bucket accepts bytes that do not match their checksum, its checksums are ignored from then on, and objects are
 // read back after their puts.
 func (t *Tier) Probe(ctx context.Context) (found string, err error) {
-	ctx, done := t.within(ctx)
-	defer done()
-	var p object.Probe
-	for range 2 { // a bit may have flipped, or an old request may have arrived in between
-		asked := &deleting{patient: patient{t.remote.store, t.objects.Store, t.remote}}
-		p, err = object.ProbeKey(ctx, asked, probeKey)
-		if asked.silent && ctx.Err() == nil {
-			p.Step, p.Advice, err = cmp.Or(p.Step, "delete"), cmp.Or(p.Advice, dropped), nil
-		}
-		if err != nil {
-			return "", fmt.Errorf("probe the bucket: %w", err)
-		}
-		if reliable(p) || errors.Is(p.Err, object.ErrDenied) {
-			break
-		}
-	}
+	p, err := t.Examine(ctx)
 	switch {
-	case reliable(p):
+	case err != nil:
+		return "", fmt.Errorf("probe the bucket: %w", err)
+	case p.Consistent():
 		t.objects.sumless.Store(!p.Checksum)
-		return conclude(p), nil
+		if p.MarksCount || !p.Delete {
+			t.loosen() // deleted objects keep their keys, or the probe could not tell
+		}
+		if limits := p.Limitations(); len(limits) > 0 {
+			return Limited + strings.Join(limits, "; "), nil
+		}
+		return p.String(), nil
 	case p.Err == nil:
 		err = fmt.Errorf("%w: %s", ErrUnavailable, p.Advice)
 	case temporary(p.Err):
@@ -62,24 +61,60 @@ func (t *Tier) Probe(ctx context.Context) (found string, err error) {
 	return "", fmt.Errorf("probe the bucket: %s does not work: %w", p.Step, err)
 }
 
-// reliable reports whether a bucket with this probe result may be changed.
-func reliable(p object.Probe) bool {
-	return p.Write && p.Read && p.IfAbsent && p.IfMatch && p.Step != "fresh"
+// Examine runs the probe and returns its findings. Requests are retried like those for packs. An error means that the
+// bucket stayed unavailable, which says nothing about what it supports.
+func (t *Tier) Examine(ctx context.Context) (p object.Probe, err error) {
+	ctx, done := t.within(ctx)
+	defer done()
+	s := &probing{patient: patient{t.remote.store, t.objects.Store, t.remote}}
+	others := s.others(ctx)
+	for range 2 { // a bit may have flipped, or another probe may have mistaken a stalled one for a leftover
+		s.silent = false
+		p, err = object.ProbeKey(ctx, s, fmt.Sprintf("%s-%016x", probeKey, t.remote.random()))
+		if s.silent && ctx.Err() == nil {
+			p.Delete, p.Step, p.Advice, err = false, cmp.Or(p.Step, "delete"), cmp.Or(p.Advice, dropped), nil
+		}
+		if err != nil {
+			return p, err
+		}
+		if p.Consistent() || errors.Is(p.Err, object.ErrDenied) {
+			break
+		}
+	}
+	// A policy may allow only the listings that a log needs.
+	p.ListFails = p.ListFails && MayList(ctx, s) != nil
+	if p.Delete {
+		s.sweep(ctx, others)
+	}
+	if ctx.Err() != nil {
+		return p, ctxerr.Error(ctx)
+	}
+	return p, nil
 }
 
-// conclude describes the consequences of a reliable bucket's probe result.
-func conclude(p object.Probe) string {
-	if p.OK() {
-		return p.String()
+// others returns the objects of other probes, with their versions. A probe leaves its object behind if it is
+// interrupted, if its requests arrive late, or if it may not delete.
+func (s *probing) others(ctx context.Context) (found []object.Info) {
+	for listed, err := range s.List(ctx, probeKey) {
+		if err != nil {
+			break
+		}
+		info, err := s.Head(ctx, listed.Key)
+		if err != nil && !errors.Is(err, object.ErrNotFound) {
+			break
+		}
+		found = append(found, object.Info{Key: listed.Key, Version: info.Version})
 	}
-	follows := []string{"conditions of puts are honoured"}
-	if !p.Checksum {
-		follows = append(follows, "checksums do not count, so that each pack is read back before it counts as uploaded")
+	return found
+}
+
+// sweep deletes the objects that have not changed during a whole probe: a running probe would have replaced its own.
+func (s *probing) sweep(ctx context.Context, others []object.Info) {
+	for _, was := range others {
+		if now, err := s.Head(ctx, was.Key); err == nil && now.Version == was.Version {
+			_ = s.Delete(ctx, was.Key) // the next probe tries again
+		}
 	}
-	if !p.Delete {
-		follows = append(follows, "deletes do not work, so that the objects of dropped packs stay until they do")
-	}
-	return strings.Join(append(follows, p.Advice), "; ")
 }
 
 // objects is the bucket as the log uses it. It hides unreliable checksums, so that callers read the object instead. It
@@ -135,20 +170,48 @@ func (p patient) put(s object.Store, info *object.Info, key string, body object.
 	}}
 }
 
-// deleting is a patient store that notes whether a delete got no answer. A probe deletes just after the bucket has
-// answered all its other requests. So the network may be dropping deletes only, and no upload depends on them.
-type deleting struct {
+// probing is a patient store for which deletes and listings may fail alone. No upload depends on them, and a probe
+// makes them just after the bucket has answered its other requests.
+type probing struct {
 	patient
-	silent bool
+	silent bool // the last delete got no response
 }
 
 const dropped = "deletes get no answer: look for what drops DELETE requests between this machine and the store"
 
 // Delete implements object.Store.
-func (d *deleting) Delete(ctx context.Context, key string) error {
-	err := d.patient.Delete(ctx, key)
-	d.silent = temporary(err)
+func (s *probing) Delete(ctx context.Context, key string) error {
+	err := s.patient.Delete(ctx, key)
+	s.silent = temporary(err) && !object.Refused(err)
 	return err
+}
+
+// List implements object.Store. It yields at most maxLeftovers objects. A listing that keeps failing is ErrDenied, and
+// does not count against the bucket's health.
+func (s *probing) List(ctx context.Context, prefix string) iter.Seq2[object.Info, error] {
+	return func(yield func(object.Info, error) bool) {
+		limited, cancel := context.WithTimeout(ctx, listWithin)
+		defer cancel()
+		var page []object.Info
+		err := s.remote.patiently(limited, func(err error) bool { return !object.Refused(err) }, func() error {
+			page = nil
+			for info, err := range s.Store.List(limited, prefix) {
+				if err != nil || len(page) == maxLeftovers {
+					return err
+				}
+				page = append(page, info)
+			}
+			return nil
+		})
+		for _, info := range page {
+			if !yield(info, nil) {
+				return
+			}
+		}
+		if err != nil {
+			yield(object.Info{}, &object.Error{Op: "list", Key: prefix, Kind: object.ErrDenied})
+		}
+	}
 }
 
 // Once returns the store for puts that are meant to race at the server: each is one request, sent at once.

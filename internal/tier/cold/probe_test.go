@@ -31,12 +31,12 @@ func TestWhatAProbeAllows(t *testing.T) {
 		{"checks before it has the body", objecttest.Server{ChecksEarly: true}, nil, []string{"if absent does not work", "4 of 4 puts"}, ErrUnavailable, 0},
 		{"takes one put in a second", objecttest.Server{PutPause: time.Second}, nil, []string{"put-if-match, checksums, and deletes work"}, nil, 0},
 		{"replaces any version", objecttest.Server{IgnoresIfMatch: true}, nil, []string{"if match does not work", "If-Match"}, ErrUnavailable, 0},
-		{"believes checksums", objecttest.Server{BelievesChecksums: true}, nil, []string{"honoured", "each pack is read back", "wrong checksum"}, nil, 0},
-		{"keeps no checksums", objecttest.Server{ForgetsChecksums: true}, nil, []string{"honoured", "each pack is read back", "does not keep checksums"}, nil, 0},
-		{"creates nothing where an object was deleted", objecttest.Server{MarksCount: true}, nil, []string{"put-if-match, checksums, and deletes work"}, nil, 0},
-		{"forbids deletes", objecttest.Server{NoDelete: true}, nil, []string{"honoured", "objects of dropped packs stay", "s3:DeleteObject"}, nil, 1},
-		{"answers deletes and does none", objecttest.Server{}, lies(objecttest.Delete), []string{"honoured", "objects of dropped packs stay", "still there"}, nil, 1},
-		{"answers no deletes", objecttest.Server{}, silent(objecttest.Delete), []string{"honoured", "objects of dropped packs stay", "drops DELETE requests"}, nil, 1},
+		{"believes checksums", objecttest.Server{BelievesChecksums: true}, nil, []string{Limited, "each pack is read back", "wrong checksum"}, nil, 0},
+		{"keeps no checksums", objecttest.Server{ForgetsChecksums: true}, nil, []string{Limited, "each pack is read back", "does not keep checksums"}, nil, 0},
+		{"creates nothing where an object was deleted", objecttest.Server{MarksCount: true}, nil, []string{Limited, "delete markers"}, nil, 0},
+		{"forbids deletes", objecttest.Server{NoDelete: true}, nil, []string{Limited, "objects of dropped packs stay", "s3:DeleteObject"}, nil, 2},
+		{"answers deletes and does none", objecttest.Server{}, lies(objecttest.Delete), []string{Limited, "objects of dropped packs stay", "still there"}, nil, 2},
+		{"answers no deletes", objecttest.Server{}, silent(objecttest.Delete), []string{Limited, "objects of dropped packs stay", "drops DELETE requests"}, nil, 2},
 		{"forbids writes", objecttest.Server{ReadOnly: true}, nil, []string{"write does not work"}, object.ErrDenied, 0},
 		{"has no bucket", objecttest.Server{NoBucket: true}, nil, []string{"write does not work", "NoSuchBucket"}, object.ErrDenied, 0},
 		{"has nothing of what was put", objecttest.Server{}, lies(objecttest.Put), []string{"read does not work"}, ErrUnavailable, 0},
@@ -59,7 +59,7 @@ func TestWhatAProbeAllows(t *testing.T) {
 						}
 					}
 				}
-				if keys := m.Keys(); len(keys) != c.left || c.left == 1 && keys[0] != probeKey {
+				if keys := m.Keys(); len(keys) != c.left {
 					t.Errorf("left behind: %q", keys)
 				}
 			})
@@ -136,7 +136,7 @@ func TestEachFaultOfAProbe(t *testing.T) {
 					t.Errorf("%s of request %d: %q, %v", kind, nth, found, err)
 				}
 				over = m.Requests().Total() < nth
-				if m.Settle(); len(m.Keys()) > 0 && kind != objecttest.Late {
+				if m.Settle(); len(m.Keys()) > 0 && kind != objecttest.Late && kind != objecttest.Twice {
 					t.Errorf("%s of request %d: left behind: %q", kind, nth, m.Keys())
 				}
 				if _, err := tier.Probe(t.Context()); err != nil || len(m.Keys()) > 0 {
@@ -178,14 +178,14 @@ func TestAProbeThatIsBrokenOff(t *testing.T) {
 	}
 }
 
-// What was sent by a life long ago and comes in the middle of a probe is not taken for what the server does.
+// A delete by another probe in the middle of this one is not mistaken for a fault of the server.
 func TestWhatComesLateDoesNotMisleadAProbe(t *testing.T) {
-	for nth := 2; nth < 9; nth++ {
+	for nth := 2; nth < 20; nth++ {
 		synctest.Test(t, func(t *testing.T) {
 			m := objecttest.NewMemory()
 			m.Watch(func(r objecttest.Request, at objecttest.Moment) {
 				if r.N == nth && at == objecttest.Before {
-					m.Tamper(probeKey, func([]byte) []byte { return nil }) // a delete
+					m.Tamper(r.Key, func([]byte) []byte { return nil }) // a delete
 				}
 			})
 			if found, err := open(t, m, Config{}).Probe(t.Context()); err != nil || len(m.Keys()) > 0 {
@@ -206,7 +206,10 @@ func TestWhatAProbeCosts(t *testing.T) {
 		}
 		c, n := tier.Counters(), m.Requests()
 		counted := []uint64{c.Put.Requests.Load(), c.Get.Requests.Load(), c.Head.Requests.Load(), c.Delete.Requests.Load()}
-		if want := (objecttest.Counts{objecttest.Put: 11, objecttest.Get: 3, objecttest.Head: 3, objecttest.Delete: 1}); n != want || !slices.Equal(counted, []uint64{11, 3, 3, 1}) {
+		want := objecttest.Counts{
+			objecttest.Put: 14, objecttest.Get: 5, objecttest.Head: 3, objecttest.Delete: 2, objecttest.List: 2,
+		}
+		if n != want || !slices.Equal(counted, []uint64{14, 5, 3, 2}) {
 			t.Errorf("%v requests, %v counted", n, counted)
 		}
 	})
