@@ -94,6 +94,7 @@ type follower struct {
 	feed      *streamFeed // delivers the events of the lives that follow
 
 	looks  mark.Mark     // counts the looks at the bucket; ends with ended
+	asked  chan struct{} // holds a token while a caller of confirm waits for the next look to begin
 	ended  chan struct{} // closed when the store leads, or is closed
 	cancel context.CancelFunc
 	work   sync.WaitGroup
@@ -101,6 +102,7 @@ type follower struct {
 
 	mu struct {
 		sync.Mutex
+		begun   uint64    // counts the looks that have begun
 		seen    time.Time // when the last look began that showed everything; zero for none
 		trouble error     // why the last look did not
 		knows   bool      // the life is that of a head, or the bucket was seen to be empty
@@ -110,7 +112,7 @@ type follower struct {
 // newFollower returns a follower whose life has no streams.
 func newFollower(front *Store) (*follower, error) {
 	f := &follower{front: front, ended: make(chan struct{}), feed: &streamFeed{tell: front.events.emitStream}}
-	front.follower = f
+	front.follower, f.asked = f, make(chan struct{}, 1)
 	f.candidate = newCandidate(front.dir, &front.opts, front.site, front.events)
 	f.candidate.follower = f
 	blank, err := mirror(nil, shipped.State{Catalog: catalog.New()}, front.opts, nil)
@@ -193,10 +195,26 @@ func (f *follower) end() {
 }
 
 // watch looks at the bucket until ctx ends.
+//
+// Only a listing tells a missing object from the end of the tail, and it costs far more than a get. So a look lists for
+// a caller of confirm, before it ends a failure, and once a lease if there is a reason to suspect a gap.
 func (f *follower) watch(ctx context.Context) {
-	for ctx.Err() == nil {
+	for checked, asked := time.Now(), false; ctx.Err() == nil; {
 		began, next := time.Now(), time.After(followEvery)
-		err := f.look(ctx)
+		f.mu.Lock()
+		f.mu.begun++
+		list, failed := asked || len(f.asked) > 0, f.mu.trouble != nil
+		if len(f.asked) > 0 {
+			<-f.asked
+		}
+		f.mu.Unlock()
+		if began.Sub(checked) >= f.lease() {
+			checked, list = began, list || failed || f.life.Load().view.bucket.MayHaveGap(ctx)
+		}
+		err := f.look(ctx, list)
+		if err == nil && failed && !list {
+			err = f.look(ctx, true)
+		}
 		if ctx.Err() != nil {
 			return
 		}
@@ -209,21 +227,28 @@ func (f *follower) watch(ctx context.Context) {
 		f.looks.Advance(f.looks.At() + 1)
 		select {
 		case <-next:
+			asked = false
+		case _, asked = <-f.asked:
 		case <-ctx.Done():
 		}
 	}
+}
+
+// lease is the length of the leader's lease, or of this machine's if no leader with a lease is known.
+func (f *follower) lease() time.Duration {
+	return cmp.Or(f.candidate.leader().Length, f.front.opts.Lease)
 }
 
 // isBlank reports whether a life is that of no bucket.
 func isBlank(life *Store) bool { return life.journal.Store() == [16]byte{} }
 
 // look moves the life on to the bucket's present state, or replaces it. It returns nil if the life has all records of
-// the bucket.
-func (f *follower) look(ctx context.Context) error {
+// the bucket. list is as in View.refresh.
+func (f *follower) look(ctx context.Context, list bool) error {
 	life := f.life.Load()
 	v, err := life.view, error(nil)
 	if !isBlank(life) {
-		_, err = v.Refresh(ctx)
+		_, err = v.refresh(ctx, list)
 	}
 	if isBlank(life) || errors.Is(err, ErrDiverged) {
 		source := shipped.NewSource(life.opts.Cold, randomOf(life.opts.FS))
@@ -241,8 +266,8 @@ func (f *follower) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if stuck := v.bucket.Stuck(); stuck != nil {
-		return fmt.Errorf("%w: %s", ErrUnavailable, stuck.Error()) // no record is known to be lost
+	if why := v.bucket.Incomplete(); why != nil {
+		return fmt.Errorf("%w: %s", ErrUnavailable, why.Error()) // no record is known to be lost
 	}
 	return nil
 }
@@ -330,7 +355,9 @@ func (f *follower) behind() time.Duration {
 
 func (f *follower) turn() Turn {
 	t := f.candidate.turn()
+	_, trouble := f.sight()
 	t.Behind = f.behind()
+	t.Stale = staleness(t.Behind, f.lease(), trouble)
 	return t
 }
 

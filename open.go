@@ -41,7 +41,9 @@ func Open(ctx context.Context, dir string, opts *Options) (*Store, error) {
 		s, err = newCandidate(dir, &o, at, newEventFeed(&o)).await(ctx)
 	} else if err == nil {
 		s = newStore(dir, &o, at)
-		err = s.open(ctx)
+		if err = s.open(ctx); err == nil {
+			unmarkDirectory(s)
+		}
 	}
 	if err != nil {
 		return nil, errors.Join(openError(dir, err), at.giveUp())

@@ -26,11 +26,16 @@ type Turn struct {
 
 	Leader, Address string // of the leader, as far as they are known; this machine's if it leads
 
-	TookOver time.Time // when this life took over; zero if it did not
-	From     string    // the machine that it took over from
+	TookOver   time.Time // when this life took over; zero if it did not
+	From       string    // the machine that it took over from
+	HandedOver bool      // that machine had uploaded everything and given its lease back
+
+	// Stale says why this machine may be out of date: it has been replaced, or for three leases it has neither renewed
+	// its lease nor read the bucket to the end. It is nil otherwise. See also [Store.ConfirmCurrent].
+	Stale error
 
 	Behind  time.Duration // on a follower: since when it may lack records that the bucket has
-	Problem error         // on a follower: why it could not take over
+	Problem error         // on a follower: why it could not take over; on a leader: why its lease has run out
 
 	Followers []Follower // on the leader: the machines that wait for their turn, by name
 
@@ -44,6 +49,8 @@ type Follower struct {
 	Seen          time.Duration // how long ago its description last changed, by the leader's clock; it does each minute
 	Behind        time.Duration // as in its own Turn
 	Problem       string        // why it could not take over; "" if it could
+	Kept          uint64        // rolled-back records on its disk: see [ListKept]
+	AccessDiffers bool          // its Options.AccessDigest differs from the leader's
 }
 
 // Turn says whether it is this machine's turn. It makes no request and does not wait.
@@ -86,4 +93,12 @@ func (o *Options) fillLease() error {
 // lease is the lease as it stands in the head of the bucket.
 func (o *Options) lease() cold.Lease {
 	return cold.Lease{Length: o.Lease, Name: o.Name, Address: o.Address}
+}
+
+// accessDigest is the result of AccessDigest, "" if there is none.
+func (o *Options) accessDigest() string {
+	if o.AccessDigest == nil {
+		return ""
+	}
+	return o.AccessDigest()
 }

@@ -19,11 +19,12 @@ import (
 
 // leading is the part of a store that holds its lease. The methods that Open and Close call do nothing if it is nil.
 type leading struct {
-	store    *Store
-	replaces *cold.Head // see cold.Tenancy
-	took     takeover
-	holder   *lease.Holder
-	serves   atomic.Bool // Open has returned the store
+	store     *Store
+	replaces  *cold.Head // see cold.Tenancy
+	took      takeover
+	holder    *lease.Holder
+	confirmer *lease.Confirmer
+	serves    atomic.Bool // Open has returned the store
 
 	roster *lease.Roster
 	cancel context.CancelFunc // ends the reading of the roster
@@ -41,7 +42,7 @@ type takeover struct {
 
 // lead opens a store and takes its bucket. After an error the store is closed, and the lock is still held.
 func (l *leading) lead(ctx context.Context, s *Store) error {
-	l.store, s.leading = s, l
+	l.store, l.confirmer, s.leading = s, lease.NewConfirmer(), l
 	if err := s.open(ctx); err != nil {
 		return err
 	}
@@ -53,7 +54,7 @@ func (l *leading) lead(ctx context.Context, s *Store) error {
 	if !l.took.at.IsZero() {
 		s.events.emit(Event{Kind: EventTookOver, Detail: "this machine has taken over from " + nameIn(l.took.from)})
 	}
-	l.roster = lease.NewRoster(s.opts.Cold)
+	l.roster = lease.NewRoster(s.opts.Cold, s.opts.accessDigest)
 	return nil
 }
 
@@ -156,8 +157,12 @@ func (l *leading) turn() Turn {
 	now := l.holder.Status()
 	t := Turn{
 		Lease: o.Lease, Leads: true, Lapsed: now.Lapsed, Left: now.Left, Leader: o.Name, Address: o.Address,
-		TookOver: l.took.at, From: l.took.from.Name, Changed: next,
+		TookOver: l.took.at, From: l.took.from.Name, HandedOver: l.took.from.GivenBack, Changed: next,
 	}
+	if now.Lapsed {
+		t.Problem = cmp.Or(translate(now.Trouble), errNoResponse)
+	}
+	t.Stale = cmp.Or(translate(now.Lost), staleness(l.holder.Age(), o.Lease, t.Problem))
 	for _, f := range l.roster.Followers() {
 		t.Followers = append(t.Followers, Follower(f))
 	}

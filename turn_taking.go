@@ -179,6 +179,8 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 		c.again = time.Now().Add(c.jitter(2 * triesAgain))
 		return err
 	}
+	// A machine whose failover has failed also gives the lease back, but it has never led.
+	handedOver := head.Lease.GivenBack && k.Catalog.Claim() == head.Claim
 	r.leased = cold.NewBucket(c.opts.Cold, c.random)
 	holder := lease.Hold(r.leased, lease.Config{Lease: c.opts.lease(), Replaces: head, Now: c.opts.Now})
 	r.vacate = func(taken *cold.Head, theirs *catalog.Catalog) error {
@@ -206,6 +208,7 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 	holder.Stop()
 	if err == nil {
 		c.took = takeover{c.opts.Now(), head.Lease}
+		c.took.from.GivenBack = handedOver
 	} else if r.leased.State().Claim != 0 { // other machines get the first chance
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()

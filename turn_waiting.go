@@ -42,6 +42,7 @@ type candidate struct {
 	failures int        // attempts to lead, in a row, in which the bucket answered and was of no use
 	took     takeover   // the one that filled the directory, zero for none
 	said     string     // in the last EventWaiting
+	marked   bool       // markDirectory was called
 	unheard  bool       // the last announcement failed
 
 	takes   chan chan error // requests to take over at once, each with room for its answer
@@ -76,6 +77,9 @@ func (c *candidate) await(ctx context.Context) (*Store, error) {
 	defer c.announcer.Withdraw()
 	for {
 		s, pause, err := c.step(ctx)
+		if err == nil { // a directory whose settings were refused has joined no pair
+			c.markDirectory()
+		}
 		if s == nil && ctx.Err() != nil {
 			err = ctxerr.Error(ctx)
 			if problem := c.turn().Problem; problem != nil {
@@ -258,11 +262,7 @@ var errNoLease = fmt.Errorf("%w: its owner has no lease, so nothing takes over b
 
 // announce makes this machine known to the leader. It reports the first failure in a row.
 func (c *candidate) announce(ctx context.Context) {
-	var behind time.Duration
-	if c.follower != nil {
-		behind = c.follower.behind()
-	}
-	err := c.announcer.Announce(ctx, behind, c.turn().Problem)
+	err := c.announcer.Announce(ctx, c.report(ctx))
 	if err != nil && !c.unheard && ctx.Err() == nil {
 		c.events.emit(Event{Kind: EventFailed, Err: translate(err)})
 	}

@@ -134,7 +134,7 @@ func (v *View) Refresh(ctx context.Context) (changed bool, err error) {
 	return v.refresh(ctx, false)
 }
 
-// refresh is Refresh. list says that many objects of the tail may be new.
+// refresh is Refresh. list says that many objects of the tail may be new, or that one may be missing.
 func (v *View) refresh(ctx context.Context, list bool) (changed bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -35,7 +35,9 @@ type card struct {
 	Address  string `json:"address,omitempty"`
 	BehindMs int64  `json:"behind_ms"`
 	Problem  string `json:"problem,omitempty"`
-	Beat     uint64 `json:"beat"` // differs from put to put
+	Kept     uint64 `json:"kept,omitempty"`   // rolled-back records on its disk
+	Access   string `json:"access,omitempty"` // see Report
+	Beat     uint64 `json:"beat"`             // differs from put to put
 }
 
 // followerKey is the key of a machine's object. Letters, digits and "-" stand for themselves, and so does "." between
@@ -70,33 +72,57 @@ func NewAnnouncer(objects object.Store, name, address string, random uint64) *An
 	return &Announcer{objects: objects, card: card{Name: name, Address: address, Beat: random >> 12}}
 }
 
+// Report is what a waiting machine tells the leader.
+type Report struct {
+	Behind  time.Duration
+	Problem error         // why the machine could not take over; may be nil
+	Access  string        // a digest of who may use the machine; "" if that is not known
+	Kept    func() uint64 // counts its rolled-back records; called only before a put
+}
+
 // Announce puts the machine's object if that is due: after a minute, or after a few seconds if the last put failed or
-// problem has changed. problem says why the machine could not take over, and may be nil.
-func (a *Announcer) Announce(ctx context.Context, behind time.Duration, problem error) error {
+// Problem or Access has changed.
+func (a *Announcer) Announce(ctx context.Context, r Report) error {
 	var says string
-	if problem != nil {
-		says = problem.Error()
+	if r.Problem != nil {
+		says = r.Problem.Error()
 		says = says[:min(len(says), maxProblemBytes)]
 	}
 	pause := announceEvery
-	if a.failed || (says == "") != (a.card.Problem == "") {
+	if a.failed || (says == "") != (a.card.Problem == "") || r.Access != a.card.Access {
 		pause = 5 * time.Second
 	}
 	if !a.last.IsZero() && time.Since(a.last) < pause {
 		return nil
 	}
-	a.last, a.card.BehindMs, a.card.Problem = time.Now(), behind.Milliseconds(), says
+	a.last, a.card.BehindMs, a.card.Problem = time.Now(), r.Behind.Milliseconds(), says
+	a.card.Access, a.card.Kept = r.Access, r.Kept()
 	a.card.Beat++
 	raw, err := json.Marshal(a.card)
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, requestWithin)
 		defer cancel()
-		_, err = a.objects.Put(ctx, followerKey(a.card.Name), object.Bytes(raw), object.PutOptions{})
+		err = a.put(ctx, object.Bytes(raw))
 	}
 	if a.failed = err != nil; a.failed {
 		return fmt.Errorf("tell the leader of this machine: %w", err)
 	}
 	return nil
+}
+
+// put creates or replaces the machine's object. The condition protects nothing, but a bucket policy may require one.
+func (a *Announcer) put(ctx context.Context, body object.Body) error {
+	key := followerKey(a.card.Name)
+	info, _ := a.objects.Head(ctx, key) // if this fails for another reason than a missing object, so does the put
+	_, err := a.objects.Put(ctx, key, body, object.PutOptions{IfAbsent: info.Version == "", IfMatch: info.Version})
+	if !errors.Is(err, object.ErrExists) {
+		return err
+	}
+	if _, absent := a.objects.Head(ctx, key); errors.Is(absent, object.ErrNotFound) {
+		// The server takes a delete marker for an object, so neither condition can ever hold for this key.
+		_, err = a.objects.Put(ctx, key, body, object.PutOptions{})
+	}
+	return err
 }
 
 // Failed reports whether the last put failed.
@@ -119,6 +145,8 @@ type Follower struct {
 	Seen          time.Duration // since its object was last found changed
 	Behind        time.Duration
 	Problem       string
+	Kept          uint64
+	AccessDiffers bool
 }
 
 // The times of a Roster.
@@ -132,6 +160,7 @@ const (
 // Roster is the leader's list of waiting machines. Any goroutine may call Followers.
 type Roster struct {
 	objects object.Store
+	access  func() string // the leader's own Report.Access
 	asked   chan struct{}
 
 	mu struct {
@@ -143,11 +172,12 @@ type Roster struct {
 type sighting struct {
 	card  card
 	since time.Time
+	other bool // its access differs from the leader's
 }
 
 // NewRoster returns an empty roster, which Run fills.
-func NewRoster(objects object.Store) *Roster {
-	return &Roster{objects: objects, asked: make(chan struct{}, 1)}
+func NewRoster(objects object.Store, access func() string) *Roster {
+	return &Roster{objects: objects, access: access, asked: make(chan struct{}, 1)}
 }
 
 func (r *Roster) known() map[string]sighting {
@@ -165,7 +195,7 @@ func (r *Roster) Followers() (all []Follower) {
 	for s := range maps.Values(r.known()) {
 		c := s.card
 		behind := time.Duration(c.BehindMs) * time.Millisecond
-		all = append(all, Follower{c.Name, c.Address, time.Since(s.since), behind, c.Problem})
+		all = append(all, Follower{c.Name, c.Address, time.Since(s.since), behind, c.Problem, c.Kept, s.other})
 	}
 	slices.SortFunc(all, func(a, b Follower) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Address, b.Address))
@@ -210,6 +240,8 @@ func (r *Roster) read(ctx context.Context) error {
 		if before[info.Key].card == s.card {
 			s = before[info.Key]
 		}
+		own := r.access()
+		s.other = own != "" && s.card.Access != "" && s.card.Access != own
 		if time.Since(s.since) < forgetsAfter || r.objects.Delete(ctx, info.Key) != nil {
 			now[info.Key] = s
 		}

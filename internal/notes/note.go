@@ -53,7 +53,10 @@ func Write(fsy fsys.FS, name string, v any) error {
 	if err != nil {
 		return err
 	}
-	b := fmt.Appendf(line, "\n%s", checksum(line))
+	return replace(fsy, name, fmt.Appendf(line, "\n%s", checksum(line)))
+}
+
+func replace(fsy fsys.FS, name string, b []byte) error {
 	tmp := name + ".tmp"
 	if err := fsy.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

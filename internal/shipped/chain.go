@@ -58,11 +58,13 @@ func (c *chain) stop(n int, why error) {
 }
 
 // readChain returns c with the further pieces that the bucket has. They count only once a later head confirms them.
-// Unless list is set, a chain that has few new pieces costs one request for each, and one more.
+// Unless list is set, a chain that has few new pieces costs one request for each, and one more, and a chain that is
+// stuck is not tried again.
 func (s *Source) readChain(ctx context.Context, c chain, list bool) (chain, error) {
-	if c.Claim == 0 || c.stuck != nil || c.End != 0 && c.next() >= c.End {
+	if c.Claim == 0 || c.stuck != nil && !list || c.End != 0 && c.next() >= c.End {
 		return c, nil
 	}
+	c.stuck = nil
 	room := min(mostHeld, debug.SetMemoryLimit(-1)/4)
 	for _, p := range c.pieces {
 		room -= int64(len(p.Frames))

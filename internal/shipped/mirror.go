@@ -71,7 +71,7 @@ type Mirror struct {
 func NewMirror(s *Source, first State, l *ledger.Ledger, j *journal.Journal, t *cold.Tier) *Mirror {
 	m := &Mirror{source: s, ledger: l, journal: j, tier: t, turn: make(chan struct{}, 1), state: first}
 	m.chain.Chain = first.Head.Chain
-	m.held.Store(&held{})
+	m.held.Store(&held{lacks: m.lacks(m.chain, true)})
 	m.show(draw(first, &m.chain))
 	return m
 }
@@ -80,6 +80,7 @@ func NewMirror(s *Source, first State, l *ledger.Ledger, j *journal.Journal, t *
 type held struct {
 	chain
 	taker [16]byte // of the head that has confirmed the pieces
+	lacks error    // see Mirror.lacks
 }
 
 // Stuck says why the mirror ends before the tail does, or returns nil.
@@ -114,9 +115,10 @@ func (m *Mirror) Refresh(ctx context.Context, list bool) (moved bool, err error)
 		if moved = moved || changed; err != nil {
 			return moved, err
 		}
-		m.held.Store(&held{m.chain, m.state.Head.Taker})
-		if m.chain.Claim == read.Claim && m.chain.next() <= read.next() && m.chain.stuck == read.stuck &&
-			(m.chain.End == read.End || m.chain.next() == m.chain.End) {
+		settled := m.chain.Claim == read.Claim && m.chain.next() <= read.next() && m.chain.stuck == read.stuck &&
+			(m.chain.End == read.End || m.chain.next() == m.chain.End)
+		m.held.Store(&held{m.chain, m.state.Head.Taker, m.lacks(read, settled)})
+		if settled {
 			break
 		}
 	}

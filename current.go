@@ -1,0 +1,72 @@
+package aof
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/aof2/aof/internal/ctxerr"
+)
+
+// A machine of a pair is current at a moment if it has every record that was acknowledged with AckBucket until then.
+// Only the bucket can confirm that. A leader is current if the manifest is still its own, and a follower if it has read
+// the bucket to the end.
+
+// staleAfter is the number of leases without a confirmation after which a machine is stale.
+const staleAfter = 3
+
+// ConfirmCurrent returns nil when this store has every record that any machine acknowledged with AckBucket before the
+// call. Call it before a read that must not miss one: a follower lags behind, and a leader may have been replaced
+// without knowing it. Without a Lease, it returns nil at once.
+//
+// It reads the bucket and relies on no clock. Concurrent calls share their requests. The errors to act on are
+// ErrUnavailable and ErrFenced: try again later, or ask the other machine.
+func (s *Store) ConfirmCurrent(ctx context.Context) error {
+	if s = present(s); s.follower != nil {
+		return s.follower.confirm(ctx)
+	}
+	if err := s.use(ctx); err != nil || s.leading == nil {
+		return err
+	}
+	err := translate(s.leading.confirmer.Confirm(ctx, s.leading.holder))
+	if err == nil || ctxerr.Is(err) || errors.Is(err, ErrFenced) || errors.Is(err, ErrUnavailable) {
+		return err
+	}
+	return fmt.Errorf("%w: %s", ErrUnavailable, err.Error()) // no record is known to be missing or damaged
+}
+
+// confirm is Store.ConfirmCurrent. A look that is already under way may have missed a record, so it waits for the next.
+func (f *follower) confirm(ctx context.Context) error {
+	f.mu.Lock()
+	next := f.mu.begun + 1
+	select {
+	case f.asked <- struct{}{}:
+	default:
+	}
+	f.mu.Unlock()
+	select {
+	case <-f.looks.Reached(next):
+	case <-ctx.Done():
+		return ctxerr.Error(ctx)
+	}
+	if life := f.life.Load(); life.follower == nil {
+		return life.ConfirmCurrent(ctx)
+	} else if f.looks.Ended() {
+		return ErrClosed
+	}
+	_, trouble := f.sight()
+	return trouble
+}
+
+// staleness is Turn.Stale for a machine that last confirmed that it was current age ago. trouble is the error of its
+// last attempt, or nil if that attempt has not ended.
+func staleness(age, lease time.Duration, trouble error) error {
+	if age < staleAfter*lease {
+		return nil
+	}
+	return cmp.Or(trouble, errNoResponse)
+}
+
+var errNoResponse = errors.New("the bucket does not respond, or this machine was paused")

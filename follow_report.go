@@ -1,0 +1,54 @@
+package aof
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/aof2/aof/internal/fsys"
+	"github.com/aof2/aof/internal/lease"
+	"github.com/aof2/aof/internal/notes"
+)
+
+// This file has what a machine of a pair tells others about itself: the leader, and commands in its directory.
+
+// report describes this machine to the leader.
+func (c *candidate) report(ctx context.Context) lease.Report {
+	t := c.turn()
+	if c.follower != nil {
+		t = c.follower.turn()
+	}
+	countKept := func() (records uint64) {
+		all, _ := ListKept(ctx, c.dir, &Options{FS: c.fs}) // a directory that cannot be read shows as a Problem
+		for _, k := range all {
+			records += k.Records
+		}
+		return records
+	}
+	problem := cmp.Or(t.Problem, t.Stale)
+	return lease.Report{Behind: t.Behind, Problem: problem, Access: c.opts.accessDigest(), Kept: countKept}
+}
+
+// markDirectory keeps commands from opening the directory without a lease. A full disk must not keep the machine from
+// following, so a failure is only reported.
+func (c *candidate) markDirectory() {
+	if c.marked {
+		return
+	}
+	c.marked = true
+	if err := notes.MarkPair(fsys.Guard(c.fs, c.lock), c.opts.Name); err != nil {
+		err = fmt.Errorf("commands may not notice that this directory belongs to a pair: %w", err)
+		c.events.emit(Event{Kind: EventFailed, Err: err})
+	}
+}
+
+// unmarkDirectory undoes markDirectory for a store that was opened without a lease, which ends its pair.
+func unmarkDirectory(s *Store) {
+	if notes.PairMachine(s.fs) == "" {
+		return
+	}
+	if err := fsys.Guard(s.fs, s.lock).Remove(notes.PairName); err != nil {
+		err = fmt.Errorf("commands will still take this directory for that of a pair: %w", err)
+		s.events.emit(Event{Kind: EventFailed, Err: err})
+	}
+}
