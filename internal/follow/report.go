@@ -160,15 +160,16 @@ func (f *Follower) noteLeftOut(size int64) {
 
 // noteOlder tells of the files that were rotated before the first run, with a command that appends the first one.
 func (f *Follower) noteOlder(paths []string) {
-	command := "aof append " + human.ShellWords([]string{f.stream, paths[0]})
+	command := human.Command("append", []string{f.stream, paths[0]}, "--event-time")
 	unpackers := map[string]string{".gz": "zcat", ".zst": "zstdcat", ".xz": "xzcat", ".bz2": "bzcat"}
 	if tool := unpackers[filepath.Ext(paths[0])]; tool != "" {
-		command = human.ShellWords([]string{tool, paths[0]}) + " | aof append " + human.ShellWords([]string{f.stream})
+		command = human.ShellWords([]string{tool, paths[0]}) + " | " +
+			human.Command("append", []string{f.stream}, "--event-time")
 	}
 	verb := "are"
 	if len(paths) == 1 {
 		verb = "is"
 	}
-	f.report.note("%s, rotated before this began, %s not sent. `%s --event-time` takes old files too",
+	f.report.note("%s, rotated before this began, %s not sent. `%s` takes old files too",
 		human.Plural(len(paths), "older file"), verb, command)
 }

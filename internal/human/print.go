@@ -56,7 +56,8 @@ func Table(w io.Writer, rows ...string) {
 	for i, row := range rows {
 		cells[i] = strings.Split(row, "\t")
 		for k, cell := range cells[i] {
-			if i == 0 && strings.HasPrefix(cell, ">") {
+			cell = Visible(cell)
+			if cells[i][k] = cell; i == 0 && strings.HasPrefix(cell, ">") {
 				right[k], cells[i][k] = true, cell[1:]
 			}
 			if k == len(widths) {

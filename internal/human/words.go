@@ -2,6 +2,7 @@ package human
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -27,13 +28,43 @@ func ShellWords(args []string) string {
 	words := make([]string, len(args))
 	for i, arg := range args {
 		words[i] = arg
-		if arg == "" || strings.ContainsFunc(arg, func(r rune) bool {
+		if Visible(arg) != arg { // control characters must reach neither the terminal nor the log
+			words[i] = "$'" + Visible(strings.NewReplacer(`\`, `\\`, "'", `\'`).Replace(arg)) + "'"
+		} else if arg == "" || strings.ContainsFunc(arg, func(r rune) bool {
 			return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._-/:@+=,%", r)
 		}) {
 			words[i] = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
 		}
 	}
 	return strings.Join(words, " ")
+}
+
+// Command returns a command line of aof that a shell reads back. The flags are not quoted. They follow the names,
+// unless a name could be taken for a flag: then the names come last, after "--".
+func Command(command string, names []string, flags ...string) string {
+	words := append([]string{ShellWords(names)}, flags...)
+	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "-") }) {
+		words = append(words[1:], "--", words[0])
+	}
+	return "aof " + command + " " + strings.Join(words, " ")
+}
+
+// Visible makes a text safe for one line of a terminal or a log. It writes the bytes of control characters, marks of
+// direction, line separators and invalid UTF-8 as \xNN.
+func Visible(text string) string {
+	var b strings.Builder
+	for len(text) > 0 {
+		r, size := utf8.DecodeRuneInString(text)
+		if r == utf8.RuneError && size == 1 || unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp) {
+			for _, c := range []byte(text[:size]) {
+				fmt.Fprintf(&b, `\x%02x`, c)
+			}
+		} else {
+			b.WriteString(text[:size])
+		}
+		text = text[size:]
+	}
+	return b.String()
 }
 
 // Suggest offers the candidate closest to word in the given form, or the
