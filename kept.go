@@ -110,7 +110,7 @@ func describeKept(ctx context.Context, fsy fsys.FS, dir string) *keptStore {
 		entries[n.In] = append(entries[n.In], n)
 	}
 	for name, info := range v.Streams() {
-		if name == SendersStream { // it only marks the commits that came from senders
+		if IsReservedStream(name) { // the new leader has its own
 			delete(entries, info.ID)
 			continue
 		}

@@ -93,12 +93,14 @@ type SentStream struct {
 	// there, from another copy of this store. It is "" if the histories have not parted.
 	Into   string
 	Parted Seq
+	// Receipt is an opaque text from the server. It lets a server that has lost its cursors recognize the records.
+	Receipt string
 }
 
 // SentGap is a range of records that a server lacks, and that the sender does not have any more.
 type SentGap struct{ First, Last Seq }
 
-// Note saves how far a server has come, so that retention may trim what is safe. It rewrites a file of about 100 bytes
+// Note saves how far a server has come, so that retention may trim what is safe. It rewrites a file of about 150 bytes
 // a stream. If that fails, retention keeps more. ErrNotFound: Keep was not called, or Stop was.
 func (g *Sending) Note(server string, news SendNote) error {
 	if g.err != nil {
@@ -120,6 +122,7 @@ func (g *Sending) Note(server string, news SendNote) error {
 			noted := unsent.Stream{
 				Identity: cmp.Or(s.Safe.Stream, s.Sent.Stream), Into: s.Into, Parted: uint64(s.Parted),
 				Sent: unsent.Record{uint64(s.Sent.Seq), s.Sent.Epoch}, Safe: unsent.Record{uint64(s.Safe.Seq), s.Safe.Epoch},
+				Receipt: s.Receipt,
 			}
 			for _, gap := range s.Gaps {
 				noted.Gaps = append(noted.Gaps, [2]uint64{uint64(gap.First), uint64(gap.Last)})
@@ -143,6 +146,8 @@ type SendState struct {
 
 	Stopped      string    // as in SendNote
 	StoppedSince time.Time // since when Stopped is not empty
+
+	Receipts map[string]string // SentStream.Receipt, by the names of the streams that have one
 }
 
 // SendStreamState is the part of a SendState for one stream.
@@ -193,7 +198,7 @@ func (g *Sending) stateOf(to *unsent.Server, names []catalog.Named) SendState {
 		var s catalog.StreamState
 		g.log.Ledger.Read(func(c *catalog.Catalog) { s, _ = c.ByOrdinal(n.Ordinal) })
 		lane := g.log.Journal.Lane(n.Ordinal)
-		if lane == nil || !to.Selects(s.Name) || s.Name == SendersStream {
+		if lane == nil || !to.Selects(s.Name) || IsReservedStream(s.Name) {
 			continue
 		}
 		noted := g.log.Noted(&to.Note, &s)
@@ -207,6 +212,12 @@ func (g *Sending) stateOf(to *unsent.Server, names []catalog.Named) SendState {
 		}
 		state.Unsent, state.Kept = state.Unsent+one.Unsent, state.Kept+one.Kept
 		state.Streams = append(state.Streams, one)
+		if noted.Receipt != "" {
+			if state.Receipts == nil {
+				state.Receipts = map[string]string{}
+			}
+			state.Receipts[s.Name] = noted.Receipt
+		}
 	}
 	return state
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
@@ -18,6 +19,11 @@ import (
 // SendersStream is the stream in which a server notes how far it has the records of stores that send to it. Leave it
 // alone: without it, senders send their records a second time. A StoreReader reads it only if Names has this very name.
 const SendersStream = "_aof.sent"
+
+// IsReservedStream reports whether a server keeps its own state in the stream of that name, as it does in
+// SendersStream. Retention never trims a reserved stream, it is never sent, and a StoreReader reads it only if Names
+// has its exact name. The methods of a Store do not refuse it, so a program that changes every stream must skip it.
+func IsReservedStream(name string) bool { return catalog.IsReserved(name) }
 
 // StoreReaderOptions say which records a StoreReader reads. The zero value reads all streams from the oldest record on,
 // and then follows the store, including streams that are created later.
@@ -73,7 +79,7 @@ func (o *StoreReaderOptions) selects(name string) bool {
 		begin, many := strings.CutSuffix(n, "*")
 		return n == name || many && strings.HasPrefix(name, begin)
 	}
-	if name == SendersStream && !slices.Contains(o.Names, name) {
+	if IsReservedStream(name) && !slices.Contains(o.Names, name) {
 		return false
 	}
 	return strings.HasPrefix(name, o.Prefix) && (o.Names == nil || slices.ContainsFunc(o.Names, named)) && (o.Only == nil || o.Only(name))

@@ -24,7 +24,7 @@ type outgoing struct {
 	name    string // at the sender
 	ordinal uint32 // its StreamInfo.ID; 0 until a load needs it
 	known   bool   // at and fork rest on an answer of the server's present life
-	lives   bool   // the next question asks for its lives
+	lives   bool   // the next question asks for its lives, and has its receipt
 
 	recalled bool // it is known from the call before, and not from an answer to this call
 
@@ -33,6 +33,7 @@ type outgoing struct {
 	branch sent.Branch // that ends with at, unless fork is set
 	safe   sent.Mark   // the last record that counts as sent
 
+	receipt   string       // the server's last Known.Receipt
 	inherited []sent.Range // the gaps before the place where this history has parted
 
 	loaded sent.Mark // the last record that is in a load, or at
@@ -59,7 +60,7 @@ func (s *sender) forget() {
 
 // selects reports whether a stream is to be sent.
 func (s *sender) selects(name string) bool {
-	return name != sent.Stream && (s.o.Names == nil || slices.ContainsFunc(s.o.Names, func(n string) bool {
+	return !aof.IsReservedStream(name) && (s.o.Names == nil || slices.ContainsFunc(s.o.Names, func(n string) bool {
 		begin, many := strings.CutSuffix(n, "*")
 		return n == name || many && strings.HasPrefix(name, begin)
 	}))
@@ -157,7 +158,7 @@ func (s *sender) list(ctx context.Context) (all []listed, _ error) {
 		}
 		st := s.streams[h.ID]
 		if st == nil {
-			st = &outgoing{id: h.ID, name: name}
+			st = &outgoing{id: h.ID, name: name, receipt: s.notes.receipts[name]}
 		}
 		st.ordinal, now[h.ID] = info.ID, st
 		all = append(all, listed{st, h})
@@ -175,7 +176,10 @@ func (s *sender) askAbout(ctx context.Context, all []listed) (left []listed, _ *
 			break
 		}
 		q.Streams = append(q.Streams, sent.Asked{Stream: l.id, Name: s.o.Prefix + l.name, Lives: l.lives})
-		size += 64 + len(s.o.Prefix) + len(l.name)
+		if size += 64 + len(s.o.Prefix) + len(l.name); l.lives && l.receipt != "" {
+			q.Receipts = append(append(q.Receipts, make([]string, len(q.Streams)-1-len(q.Receipts))...), l.receipt)
+			size += len(l.receipt)
+		}
 	}
 	a, f := s.c.ask(ctx, q)
 	switch {
@@ -211,13 +215,13 @@ func (s *sender) resolve(ctx context.Context, l listed, k *sent.Known) error {
 		if branch != nil && b.Head.Seq <= at.Seq {
 			continue
 		}
-		if has, err := hasRecord(ctx, l.Handle, b.Head); err != nil {
+		if has, err := l.Has(ctx, b.Head); err != nil {
 			return err
 		} else if has {
 			at, branch = b.Head, &k.Branches[i]
 		}
 	}
-	if branch == nil && len(k.Branches) > 0 && !l.lives {
+	if branch == nil && (len(k.Branches) > 0 || l.receipt != "") && !l.lives {
 		l.lives = true
 		return nil
 	}
@@ -236,6 +240,9 @@ func (s *sender) resolve(ctx context.Context, l listed, k *sent.Known) error {
 	switch {
 	case k.Refused != "":
 		st.refused = &AnswerError{Status: http.StatusForbidden, Kind: "forbidden", Detail: k.Refused}
+	case k.CursorLost:
+		st.refused = fmt.Errorf("%w, so they would arrive a second time. Restore the server from a backup. "+
+			"To send them again anyway, run `aof send --stop URL` first, or use another prefix", sent.ErrCursorLost)
 	case st.fork && len(k.Branches) >= sent.MostBranches:
 		st.refused = fmt.Errorf("%w: the server has %d histories of it, from copies of this store, and takes no more; "+
 			"give each copy a prefix of its own", aof.ErrInvalid, len(k.Branches))
@@ -244,7 +251,7 @@ func (s *sender) resolve(ctx context.Context, l listed, k *sent.Known) error {
 			"a stream of their own needs the right \"create\" for stream %q", common.Seq, s.o.Prefix+st.name)
 		st.refused = &AnswerError{Status: http.StatusForbidden, Kind: "forbidden", Detail: detail}
 	}
-	if k.Refused != "" && len(k.Branches) == 0 {
+	if st.refused != nil && len(k.Branches) == 0 {
 		return nil // the server has not said what it has
 	}
 	if k.Version <= s.server.Safe {
@@ -257,26 +264,6 @@ func (s *sender) resolve(ctx context.Context, l listed, k *sent.Known) error {
 	return nil
 }
 
-// hasRecord reports whether a record is in the history of a stream, even if it has been trimmed.
-func hasRecord(ctx context.Context, h sent.Handle, m sent.Mark) (bool, error) {
-	if m.Seq == 0 {
-		return true, nil
-	}
-	r, err := h.Reader(aof.ReaderOptions{FromCursor: m.In(h.ID), To: m.Seq, LocalOnly: true})
-	if err == nil {
-		_, err = r.Next(ctx)
-		_ = r.Close() // which never fails
-	}
-	switch {
-	case errors.Is(err, aof.ErrDiverged), errors.Is(err, aof.ErrStale) && m.Seq > h.Bounds.Durable:
-		return false, nil
-	case errors.Is(err, io.EOF), errors.Is(err, aof.ErrTrimmed), errors.Is(err, aof.ErrCorrupt),
-		errors.Is(err, aof.ErrNotLocal):
-		return true, nil
-	}
-	return false, err
-}
-
 // lastInCommon returns the last record of a stream that is in one of the server's lives, or least if that is later.
 // The record lies at the earlier end of the newest life that both know.
 func lastInCommon(ctx context.Context, h sent.Handle, lives []sent.Span, least sent.Mark) (sent.Mark, error) {
@@ -286,7 +273,7 @@ func lastInCommon(ctx context.Context, h sent.Handle, lives []sent.Span, least s
 		if life.Last.Seq <= least.Seq {
 			break
 		}
-		if has, err := hasRecord(ctx, h, life.Last); err != nil {
+		if has, err := h.Has(ctx, life.Last); err != nil {
 			return least, err
 		} else if has {
 			least = life.Last

@@ -158,6 +158,7 @@ type notes struct {
 	older          bool // the store sent to the server before the call
 	streams        int
 	before         map[string]aof.SendStreamState // as noted before the call, of streams that it has not noted since
+	receipts       map[string]string              // as noted before the call
 	changed        map[*outgoing]struct{}
 	failure        string    // as noted
 	stopped        string    // as noted
@@ -180,7 +181,7 @@ func (n *notes) begin(names []string) error {
 			continue
 		}
 		n.failure, n.written, n.streams, n.older = s.Failure, s.Reached, len(s.Streams), true
-		n.stopped = s.Stopped
+		n.stopped, n.receipts = s.Stopped, s.Receipts
 		for _, st := range s.Streams {
 			n.before[st.Stream] = st
 		}
@@ -260,7 +261,7 @@ func stoppedText(p *SendProgress, earlier string) string {
 
 // of returns the note for a stream.
 func (n *notes) of(st *outgoing) aof.SentStream {
-	one := aof.SentStream{Stream: st.name, Sent: st.at.In(st.id), Safe: st.safe.In(st.id)}
+	one := aof.SentStream{Stream: st.name, Sent: st.at.In(st.id), Safe: st.safe.In(st.id), Receipt: st.receipt}
 	if st.branch.Suffix != "" {
 		one.Into, one.Parted = st.branch.Target(n.prefix+st.name), st.branch.After
 	}

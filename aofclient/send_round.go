@@ -1,6 +1,7 @@
 package aofclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -296,7 +297,7 @@ func (r *round) land(ctx context.Context, o outcome) *failure {
 		if spans := l.Streams[i].Spans; len(spans) > 0 {
 			st.at = spans[len(spans)-1].Last
 		}
-		st.known, st.fork = true, false
+		st.known, st.fork, st.receipt = true, false, cmp.Or(o.a.Streams[i].Receipt, st.receipt)
 		r.follows(ctx, st, &o.a.Streams[i].Branches[0])
 		r.unsafe.add(st, o.a.Version)
 		delete(r.notes.before, st.name) // it may be of a deleted stream of that name

@@ -10,6 +10,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/memory"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // call is one request on its way.
@@ -69,12 +70,12 @@ func (c *call) admit() (caller Caller, err error) {
 // identify finds out who asks.
 func (c *call) identify() (caller Caller, err error) {
 	if c.isOwner() {
-		return sparingCursors(owner), nil
+		return withoutReserved(owner), nil
 	}
 	if caller, err = c.h.o.Allow(c.r); err != nil {
 		return caller, unknownCaller(err)
 	}
-	return sparingCursors(caller), nil
+	return withoutReserved(caller), nil
 }
 
 // isOwner reports whether the request came through the socket of the store.
@@ -88,8 +89,8 @@ func (caller *Caller) may(right Right, stream string) error {
 		return nil
 	}
 	p := forbidden(right, stream)
-	if stream == aof.SendersStream {
-		p.Detail += whyNotCursors
+	if aof.IsReservedStream(stream) {
+		p.Detail += `; ` + wire.WhyReserved(stream) + `. All other access also needs the right "admin"`
 	} else if caller.Hint != nil {
 		p.Detail += caller.Hint(right, stream)
 	}

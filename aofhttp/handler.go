@@ -92,6 +92,7 @@ type Handler struct {
 	life     string  // a word that no other Handler has
 	census   census
 	sent     *sent.Server
+	senders  atomic.Pointer[sent.Health] // the last result of checkSenders
 	watch    *watch
 	refused  *refused
 	dir      atomic.Pointer[string] // of the store, once ServeLocal has named it

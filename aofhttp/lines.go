@@ -309,7 +309,7 @@ func askStreams(c *call) (chosen []aof.StreamInfo, err error) {
 	}
 	for name, info := range c.h.store.Streams() {
 		begins := slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
-		if begins && name != aof.SendersStream && !slices.Contains(names, name) && c.may(Read, name) == nil {
+		if begins && !aof.IsReservedStream(name) && !slices.Contains(names, name) && c.may(Read, name) == nil {
 			chosen = append(chosen, info)
 		}
 	}

@@ -1,44 +1,20 @@
 package aofhttp
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/checkup"
 	"github.com/aof2/aof/internal/sent"
 	"github.com/aof2/aof/internal/wire"
 )
 
 // This file has the routes for stores that send their records here. Package sent has the protocol.
-
-// sparingCursors takes rights for aof.SendersStream from a caller. Nobody writes to that stream. The other rights count
-// only together with Admin.
-func sparingCursors(caller Caller) Caller {
-	if may := caller.May; may != nil {
-		caller.May = func(right Right, stream string) bool {
-			if stream == aof.SendersStream && (right == Append || right == Create || !may(Admin, "")) {
-				return false
-			}
-			return may(right, stream)
-		}
-	}
-	return caller
-}
-
-const whyNotCursors = `. The server keeps the cursors of its senders in that stream: nobody else writes to it, ` +
-	`and all else needs the right "admin" too`
-
-// changedStream is call.stream for a route that removes records or sets limits. It refuses aof.SendersStream to an
-// admin too, because the page and a script that trims every stream do not know what that one is for.
-func changedStream(c *call) (*aof.Stream, error) {
-	if c.name == aof.SendersStream {
-		return nil, problem("invalid", "the server keeps the cursors of its senders in %s, and trims it by itself. "+
-			"Without them, records arrive a second time. `aof trim` and `aof rm` do it with --force", c.name)
-	}
-	return c.stream()
-}
 
 // senderOf returns the caller as package sent needs it.
 func senderOf(c *call) *sent.Caller {
@@ -53,20 +29,49 @@ func senderOf(c *call) *sent.Caller {
 	room := func(ctx context.Context) (context.Context, context.CancelFunc) {
 		return context.WithTimeoutCause(ctx, roomWait, errNoRoom)
 	}
-	return &sent.Caller{Name: c.caller.Name, Append: may(Append), Create: may(Create), Room: room}
+	created := func(stream string, err error) {
+		_ = c.h.audit(c.ctx(), whoAsks(c, stream), false, func() (string, error) { return c.result(err), nil })
+	}
+	return &sent.Caller{Name: c.caller.Name, Append: may(Append), Create: may(Create), Created: created, Room: room}
 }
 
 // decodeCounted reads JSON of a sender, and counts the memory that the values and the answer take. It passes over
 // fields of later versions.
 func decodeCounted(c *call, text []byte, v any) error {
-	const factor = 24
-	if err := c.bodies.Hold(factor * int64(len(text))); err != nil {
+	if err := c.bodies.Hold(sentJSONFactor * int64(len(text))); err != nil {
 		return err
 	}
-	if err := json.Unmarshal(text, v); err != nil {
-		return problem("invalid", "the body cannot be read as JSON for this: %v", err)
+	streams, err := sent.CountStreams(text)
+	if err == nil {
+		if err := c.bodies.Hold(sentStreamBytes * int64(streams)); err != nil {
+			return err
+		}
+		err = json.Unmarshal(text, v)
+	}
+	if err != nil {
+		return problem("invalid", "the body cannot be read as JSON for this: %.300v", err)
 	}
 	return nil
+}
+
+// The memory that a sender's request takes: for each byte of its JSON, and also for each stream and each part, whose
+// JSON can be as short as two bytes.
+const (
+	sentJSONFactor  = 24
+	sentStreamBytes = 2 << 10
+	sentPartBytes   = 512
+)
+
+// noteRefused counts a stream that a response refuses like a refused append, for the health check "refused".
+func noteRefused(c *call, q *sent.Question, a *sent.Standing) {
+	for i, k := range a.Streams {
+		if name := q.Streams[i].Name; k.Refused == "" {
+			c.noteRefusal(name, nil)
+		} else if wire.CheckName(name) == "" {
+			c.noteRefusal(name, errors.New(k.Refused))
+			return
+		}
+	}
 }
 
 // answerSender says how far the server has some streams, and how far its bucket.
@@ -90,6 +95,7 @@ func answerSender(c *call) error {
 	if err != nil {
 		return err
 	}
+	noteRefused(c, &q, a)
 	if q.Await != nil && q.Life == a.Life {
 		c.endless = true
 		c.writeBy(time.Time{})
@@ -114,6 +120,9 @@ func takeLoad(c *call) error {
 	}
 	var load sent.Load
 	if err := decodeCounted(c, head, &load); err != nil {
+		return err
+	}
+	if err := c.bodies.Hold(sentPartBytes * int64(len(load.Parts)/2)); err != nil {
 		return err
 	}
 	cut := records{body: &buffer{data: items, in: body.in}, most: int(c.h.store.Options().MaxBatch / leastRecord)}
@@ -164,4 +173,39 @@ func listSenders(c *call) error {
 		return err
 	}
 	return c.answer(http.StatusOK, &sendersAnswer{append([]sent.Sender{}, all...)})
+}
+
+// sendersWait is how long a health check waits for the table of senders, which a load on a full store can hold.
+const sendersWait = time.Second
+
+// checkSenders checks the senders of a leader. If the table is busy, it uses the previous result.
+func checkSenders(h *Handler) (found checkup.Senders) {
+	if !h.turn().Leads {
+		return found // senders do not talk to a follower
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), sendersWait)
+	defer cancel()
+	if _, err := h.store.Stream(ctx, sent.Stream); err != nil {
+		return found // there are no senders, or the store is closed
+	}
+	health, err := h.sent.Health(ctx)
+	if err == nil {
+		h.senders.Store(health)
+	} else if health = h.senders.Load(); health == nil || ctx.Err() == nil {
+		return checkup.Senders{Err: err}
+	}
+	first := func(all []sent.Sender) checkup.SenderProblem {
+		s := &all[0]
+		return checkup.SenderProblem{Count: len(all), Name: cmp.Or(s.Name, s.Caller, s.Store), For: health.Now.Sub(s.Seen)}
+	}
+	if len(health.Silence) > 0 {
+		found.Silent = first(health.Silence)
+	}
+	if len(health.Gaps) > 0 {
+		gaps := health.Gaps[0].Gaps
+		gap := gaps[len(gaps)-1]
+		found.Gap = first(health.Gaps)
+		found.Gap.Stream, found.Gap.First, found.Gap.Last = gap.Stream, uint64(gap.First), uint64(gap.Last)
+	}
+	return found
 }

@@ -31,6 +31,7 @@ func (c *call) describeStore() error {
 }
 
 // Findings has every kind of finding of GET /v1/store, and whether there is one of it now. It does not ask the bucket.
+// On a server with senders, it may wait up to a second for their cursors.
 func (h *Handler) Findings() map[string]bool {
 	all := map[string]bool{}
 	for _, kind := range checkup.Kinds {
@@ -69,6 +70,7 @@ func (h *Handler) now(awaited bool) wire.Now {
 	state.Kept = h.kept()
 	servers, _ := s.Sending().Servers() // a directory that cannot be listed shows in other findings
 	state.Sends = wire.OfSends(servers, "")
+	state.Senders = checkSenders(h)
 	state.Next = s.Full()
 	short := errors.Is(state.Next, aof.ErrFull) || errors.Is(state.Writable, aof.ErrFull)
 	if state.IsTight() {

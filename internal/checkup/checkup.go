@@ -41,6 +41,7 @@ type State struct {
 	UploadEvery time.Duration // of a pair
 	Kept        []aof.Kept    // the records that takeovers took back from this machine
 	Sends       []wire.Sends  // the servers that the store sends to
+	Senders     Senders       // the stores that send to this one
 
 	Inodes, FreeInodes uint64 // of the disk; 0 if they are not known, or if the file system has no limit
 
@@ -67,6 +68,7 @@ const (
 var Kinds = []string{
 	"backup", "bucket", "certificate", "clock", "damage", "disk", "fenced", "fills-up", "full", "held", "not-uploading", "only-here", "read-only", "refused", "silent", "slow", "surge", "unchecked",
 	"behind", "follower-stuck", "kept", "lapsed", "no-follower", "same-name", "takeover", "unsent",
+	"sender-gap", "sender-silent",
 }
 
 // Findings are what is wrong, the most urgent first. Among those that are equally urgent, causes come before what they cause.
@@ -77,7 +79,7 @@ func (s *State) Findings() []wire.Finding {
 		(*State).kept,
 		(*State).readOnly, (*State).full, (*State).backup, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).inodes, (*State).notUploading,
 		(*State).unable, (*State).clock, (*State).alone, (*State).held, (*State).surges, (*State).silent, (*State).slow, (*State).unchecked,
-		(*State).unsent,
+		(*State).unsent, (*State).senderGap, (*State).senderSilent, (*State).sendersUnknown,
 	} {
 		if f := look(s); f != nil {
 			found = append(found, *f)

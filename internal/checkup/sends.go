@@ -23,7 +23,7 @@ func (s *State) unsent() *wire.Finding {
 			return &wire.Finding{
 				Kind: "unsent", Why: to.Stopped, Runbook: unsentRunbook,
 				What: fmt.Sprintf("%s answers, but has not taken some streams for %s.", to.Server, lasting(stopped)),
-				Do:   "Give the token the right, or raise the limits of the server. Sending then goes on by itself.",
+				Do:   "Remove that cause, such as a missing right or a limit of the server. Sending then resumes by itself.",
 			}
 		}
 		if to.Kept == 0 || silent < longUnsent {
@@ -44,7 +44,8 @@ func (s *State) unsent() *wire.Finding {
 }
 
 func giveUp(to *wire.Sends) string {
-	return fmt.Sprintf("If the store is to send no more, `aof send --stop %s` lets retention trim them.", to.Server)
+	stop := human.Command("send --stop", []string{to.Server})
+	return "If the store is to send no more, `" + stop + "` lets retention trim them."
 }
 
 // sendFirst puts sending before the other ways to make room, because those lose records that no server has.

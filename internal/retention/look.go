@@ -124,7 +124,7 @@ func planWith(l *ledger.Ledger, j *journal.Journal, lost, stored func(pack uint6
 				if most == (catalog.Limits{}) {
 					continue
 				}
-				if s, ok := cat.ByOrdinal(o); ok && !s.Deleted {
+				if s, ok := cat.ByOrdinal(o); ok && !s.Deleted && !catalog.IsReserved(s.Name) {
 					states[n], limits[n], since[n] = s, most, g.since(o)
 					n++
 				}

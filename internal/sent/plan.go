@@ -51,11 +51,11 @@ func (l *Load) check(records int) error {
 	for i := range l.Streams {
 		p := &l.Streams[i]
 		if n, ok := p.records(); !ok || n != uint64(counts[i]) || len(p.Via) > MostVia {
-			return invalidf("the spans of stream %q do not describe its %d records", p.Name, counts[i])
+			return invalidf("the spans of stream %.300q do not describe its %d records", p.Name, counts[i])
 		}
 		key := Asked{Stream: p.Stream, Name: p.Name}
 		if named[key] {
-			return invalidf("the load names stream %q twice", p.Name)
+			return invalidf("the load names stream %.300q twice", p.Name)
 		}
 		named[key] = true
 	}
@@ -134,7 +134,9 @@ func (b *Branch) lack(first, last aof.Seq, now time.Time) {
 	switch {
 	case last < first:
 	case n >= 0 && b.Gaps[n].First <= first && first <= b.Gaps[n].Last+1:
-		b.Gaps[n].Last = max(b.Gaps[n].Last, last)
+		if last > b.Gaps[n].Last {
+			b.Gaps[n].Last, b.Gaps[n].Time = last, now
+		}
 	default:
 		b.Gaps = append(b.Gaps[max(0, n+2-mostGaps):], Range{first, last, now})
 	}

@@ -27,6 +27,16 @@ const MostVia = 64
 // ErrNotInBucket is part of a sender's error for a Standing with a Why.
 var ErrNotInBucket = errors.New("the server has the records, and its bucket does not")
 
+// ErrCursorLost is part of a sender's error for a Known with CursorLost. It wraps aof.ErrMismatch.
+var ErrCursorLost error = cursorLost{}
+
+type cursorLost struct{}
+
+func (cursorLost) Error() string {
+	return "the server has records of it, but has lost its cursor in " + Stream
+}
+func (cursorLost) Unwrap() error { return aof.ErrMismatch }
+
 // ID is a Position.Store or a Cursor.Stream. JSON has it as 16 hexadecimal digits.
 type ID uint64
 
@@ -103,6 +113,8 @@ type Question struct {
 	Greeting
 	Streams []Asked `json:"streams,omitempty"`
 	Await   *Await  `json:"await,omitempty"`
+	// Receipts has the sender's last Known.Receipt for each of the first Streams, or "".
+	Receipts []string `json:"receipts,omitempty"`
 }
 
 // Asked is a stream in a Question.
@@ -143,6 +155,11 @@ type Known struct {
 	Version  aof.Seq  `json:"version,omitempty"` // the branches are in the bucket once Standing.Safe has reached it
 	Creates  bool     `json:"creates,omitempty"` // the caller may begin another branch
 	Refused  string   `json:"refused,omitempty"` // the right that the caller lacks
+
+	// Receipt, in the answer to a Load, identifies the last record that the load has appended to the server's stream.
+	Receipt string `json:"receipt,omitempty"`
+	// CursorLost says that the server has the record of the question's receipt, but no cursor for the stream.
+	CursorLost bool `json:"cursor_lost,omitempty"`
 }
 
 // Load describes the records of one request. They become one commit.
@@ -181,6 +198,27 @@ func CutLoad(body []byte) (head, items []byte, err error) {
 	}
 	n := 4 + int(binary.BigEndian.Uint32(body))
 	return body[4:n], body[n:], nil
+}
+
+// CountStreams returns how many streams the JSON of a Question or a Load has, without allocating memory for them. It
+// returns an error for JSON that is neither.
+func CountStreams(text []byte) (int, error) {
+	var message struct {
+		Streams objectCount `json:"streams"`
+	}
+	err := json.Unmarshal(text, &message)
+	return int(message.Streams), err
+}
+
+// objectCount is the length of an array of objects. If a key is repeated, the lengths of its arrays are added.
+type objectCount int
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (n *objectCount) UnmarshalJSON(array []byte) error {
+	var objects []struct{}
+	err := json.Unmarshal(array, &objects)
+	*n += objectCount(len(objects))
+	return err
 }
 
 func invalidf(format string, args ...any) error {

@@ -22,13 +22,15 @@ type Sender struct {
 
 	Newest time.Time `json:"newest,omitzero"` // the event time of its last record here
 	Last   time.Time `json:"last"`            // when its last load came
-	Seen   time.Time `json:"seen"`            // when it last asked. A restart of the server sets this back to Last
+	Seen   time.Time `json:"seen"`            // when it last asked; after a restart of the server, up to 12 hours earlier
 	Behind bool      `json:"behind"`          // it then had more to send
 
 	GapCount    uint64    `json:"gap_count"` // of at most 8 for each stream
 	PartedCount uint64    `json:"parted_count"`
 	Gaps        []Gap     `json:"gaps,omitempty"`   // the newest 100, the oldest first
 	Parted      []Parting `json:"parted,omitempty"` // the same
+
+	active bool // it was the last sender of some stream
 }
 
 // Gap is records that the server lacks, and that their sender did not have any more.
@@ -63,8 +65,27 @@ type row struct {
 	Newest  time.Time `json:"newest,omitzero"`
 	Last    time.Time `json:"last"`
 	Behind  bool      `json:"behind,omitempty"`
+	Heard   time.Time `json:"heard,omitzero"` // the last question that was stored
 
 	seen time.Time
+}
+
+// heardEvery is how often the question of an idle sender is stored. Otherwise the sender would seem to have been silent
+// since its last load after each restart or failover.
+const heardEvery = 12 * time.Hour
+
+// hear notes that a sender has asked. The caller has the turn.
+func (s *Server) hear(ctx context.Context, from *Caller, g *Greeting) {
+	r := s.rows[rowOf(from, g).key()]
+	if r == nil {
+		return
+	}
+	if r.seen, r.Behind = s.now(), g.Behind; r.seen.Sub(later(r.Last, r.Heard)) >= heardEvery {
+		r.Heard = r.seen.UTC()
+		room, done := from.Room(ctx)
+		defer done()
+		_, _ = s.write(room, s.store, []*item{{Sender: r}}, nil, nil) // a failure only leaves the older time
+	}
 }
 
 func rowOf(from *Caller, g *Greeting) *row {
@@ -97,20 +118,23 @@ func (r *row) count(before *row, records []aof.Entry, now time.Time) {
 func Senders(ctx context.Context, src Source) ([]Sender, error) { return NewTable(src).Senders(ctx) }
 
 // Senders lists the stores that have sent records, by name. It looks at each of their streams.
-func (t *Table) Senders(ctx context.Context) (all []Sender, err error) {
+func (t *Table) Senders(ctx context.Context) ([]Sender, error) { return t.senders(ctx, time.Time{}) }
+
+// senders is Senders with only the gaps and partings since a time.
+func (t *Table) senders(ctx context.Context, since time.Time) (all []Sender, err error) {
 	err = t.with(ctx, func() error {
 		index := map[ID]int{}
 		for key, r := range t.rows {
 			index[key] = len(all)
 			all = append(all, Sender{
 				Store: r.Store.String(), Name: r.Name, Caller: r.Caller, Records: r.Records, Bytes: r.Bytes,
-				Newest: r.Newest, Last: r.Last, Seen: later(r.seen, r.Last), Behind: r.Behind,
+				Newest: r.Newest, Last: r.Last, Seen: later(r.seen, later(r.Last, r.Heard)), Behind: r.Behind,
 			})
 		}
 		for _, e := range t.entries {
 			for _, b := range e.branches {
 				if i, known := index[b.Sender]; known {
-					all[i].add(b)
+					all[i].add(b, since)
 				}
 			}
 		}
@@ -140,11 +164,14 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-func (s *Sender) add(b *history) {
+func (s *Sender) add(b *history, since time.Time) {
+	s.active = true
 	for _, g := range b.Gaps {
-		s.Gaps = append(s.Gaps, Gap{First: g.First, Last: g.Last, Time: g.Time, id: b.Into})
+		if !g.Time.Before(since) {
+			s.Gaps = append(s.Gaps, Gap{First: g.First, Last: g.Last, Time: g.Time, id: b.Into})
+		}
 	}
-	if b.Suffix != "" {
+	if b.Suffix != "" && !b.Began.Before(since) {
 		s.Parted = append(s.Parted, Parting{After: b.After, Time: b.Began, id: b.Into})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -31,14 +32,19 @@ func NewServer(store *aof.Store) *Server {
 type Caller struct {
 	Name string
 	// Append and Create return the refusal if the caller lacks that right for a stream. The rights for a name cover the
-	// streams of its later branches.
+	// streams that the server has created for its later branches.
 	Append, Create func(stream string) error
+	// Created, if set, is told the result of each attempt to create a stream for the caller.
+	Created func(stream string, err error)
 	// Room returns the context with which a change waits for room in the store.
 	Room func(context.Context) (context.Context, context.CancelFunc)
 }
 
-// mostSpans is the number of spans and branches after which an answer ends.
-const mostSpans = 20_000
+// An answer ends after this many streams, or this many spans, branches and gaps. All senders wait while it is made.
+const (
+	mostAnswered = 1000
+	mostSpans    = 20_000
+)
 
 // standing returns the part of an answer that is about no stream. The caller has the turn.
 func (s *Server) standing() *Standing {
@@ -55,16 +61,22 @@ func (s *Server) Ask(ctx context.Context, from *Caller, q *Question) (a *Standin
 		return nil, err
 	}
 	err = s.with(ctx, func() error {
+		s.hear(ctx, from, &q.Greeting)
 		a = s.standing()
-		if r := s.rows[rowOf(from, &q.Greeting).key()]; r != nil {
-			r.seen, r.Behind = s.now(), q.Behind
-		}
-		for i, spans := 0, 0; i < len(q.Streams) && spans < mostSpans; i++ {
+		for i, spans := 0, 0; i < min(len(q.Streams), mostAnswered) && spans < mostSpans; i++ {
 			k := s.known(ctx, from, q.Streams[i])
-			a.Streams, spans = append(a.Streams, k), spans+len(k.Lives)+len(k.Branches)
+			a.Streams, spans = append(a.Streams, k), spans+len(k.Lives)
+			for _, b := range k.Branches {
+				spans += 1 + len(b.Gaps)
+			}
 		}
 		return nil
 	})
+	for i := 0; err == nil && i < min(len(q.Receipts), len(a.Streams)); i++ {
+		if k := &a.Streams[i]; k.Refused == "" && len(k.Branches) == 0 {
+			k.CursorLost, err = s.hasReceipt(ctx, q.Streams[i], q.Receipts[i])
+		}
+	}
 	if err != nil || a.Version == 0 {
 		return a, err
 	}
@@ -80,24 +92,65 @@ func (s *Server) known(ctx context.Context, from *Caller, asked Asked) (k Known)
 	if err := from.Append(asked.Name); err != nil {
 		return Known{Refused: err.Error()}
 	}
-	if e := s.entries[keyOf(asked.Stream, asked.Name)]; e != nil {
-		for _, b := range e.branches {
-			k.Branches = append(k.Branches, b.Branch)
-		}
-		if k.Version = e.version; asked.Lives {
-			k.Lives = e.newestLives()
-		}
+	e := cmp.Or(s.entries[keyOf(asked.Stream, asked.Name)], &entry{})
+	for _, b := range e.branches {
+		k.Branches = append(k.Branches, b.Branch)
 	}
-	refusal := from.Create(asked.Name)
-	if k.Creates = refusal == nil; k.Creates {
-		return k
+	if k.Version, k.Creates = e.version, from.Create(asked.Name) == nil; asked.Lives {
+		k.Lives = e.newestLives()
 	}
-	for _, b := range append([]Branch{{}}, k.Branches...) {
-		if _, err := s.store.Stream(ctx, b.Target(asked.Name)); errors.Is(err, aof.ErrNotFound) {
-			k.Refused = refusal.Error()
+	for _, b := range append([]*history{{}}, e.branches...) {
+		if st, err := s.store.Stream(ctx, b.Target(asked.Name)); err == nil || errors.Is(err, aof.ErrNotFound) {
+			if refusal := from.mayWrite(asked.Name, b, st); refusal != nil {
+				k.Refused = refusal.Error()
+			}
 		}
 	}
 	return k
+}
+
+// branchMetadata marks the streams that the server creates for later branches.
+const branchMetadata = "aof: a diverged history of a sent stream"
+
+// mayWrite checks that a caller with the right to append to name may write to st, the stream of branch b. st is nil if
+// it does not exist. The sender chooses the suffix of a branch, so st may be somebody else's stream.
+func (from *Caller) mayWrite(name string, b *history, st *aof.Stream) error {
+	if st == nil {
+		return from.Create(name)
+	}
+	refusal := from.Append(st.Name())
+	if refusal == nil {
+		return nil
+	}
+	if info := st.Info(); info.ID == b.Into || string(info.Metadata) == branchMetadata { // earlier versions set no mark
+		return nil
+	}
+	return refusal
+}
+
+// receiptOf returns the Known.Receipt for a record of a branch. It has no digest, which would outlive Forget.
+func receiptOf(stream ID, b *Branch, last aof.Cursor) string {
+	last.Digest = 0
+	return fmt.Sprintf("%s %s %s", stream, last, b.Suffix)
+}
+
+// hasReceipt reports whether the server has the record of a receipt for a stream, even if that record is trimmed.
+// Records and cursors are committed together, so a restore or a failover never leaves the one without the other.
+func (s *Server) hasReceipt(ctx context.Context, asked Asked, receipt string) (bool, error) {
+	receipt, isOwn := strings.CutPrefix(receipt, asked.Stream.String()+" ")
+	text, suffix, _ := strings.Cut(receipt, " ")
+	last, err := aof.ParseCursor(text)
+	if !isOwn || err != nil || len(suffix) >= aof.MaxStreamName {
+		return false, nil
+	}
+	h, err := Open(ctx, s.store, (&Branch{Suffix: suffix}).Target(asked.Name))
+	if errors.Is(err, aof.ErrNotFound) || err == nil && h.ID != ID(last.Stream) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return h.Has(ctx, MarkOf(last))
 }
 
 // settle waits until the version of an answer is durable.
@@ -162,16 +215,16 @@ func (s *Server) Take(ctx context.Context, from *Caller, l *Load, records []aof.
 	}
 	// Missing streams are created between two attempts: the table needs their ids, and must not wait for the disk.
 	for attempt := 0; took == nil; attempt++ {
-		var missing []string
+		var missing, branches []string
 		err := s.with(ctx, func() (err error) {
-			took, missing, err = s.take(ctx, from, l, records)
+			took, missing, branches, err = s.take(ctx, from, l, records)
 			return err
 		})
 		if err == nil && took == nil && attempt == 3 {
 			err = behindf("the streams of the load are deleted again and again")
 		}
 		if err == nil && took == nil {
-			err = s.create(ctx, from, missing)
+			err = s.create(ctx, from, missing, branches...)
 		}
 		if err != nil {
 			return nil, err
@@ -180,12 +233,13 @@ func (s *Server) Take(ctx context.Context, from *Caller, l *Load, records []aof.
 	return took, nil
 }
 
-// take accepts a load, or returns the streams that have to be created first. The caller has the turn.
+// take accepts a load, or returns the streams that have to be created first, and which of them are for later branches.
+// The caller has the turn.
 func (s *Server) take(
 	ctx context.Context, from *Caller, l *Load, records []aof.Entry,
-) (_ *Taken, missing []string, _ error) {
+) (_ *Taken, missing, branches []string, _ error) {
 	if l.Life != s.life {
-		return nil, nil, behindf("the server was started again since the sender asked")
+		return nil, nil, nil, behindf("the server was started again since the sender asked")
 	}
 	now, r := s.now().UTC(), rowOf(from, &l.Greeting)
 	names, known := make([]string, len(l.Streams)), make([]Known, len(l.Streams))
@@ -195,17 +249,23 @@ func (s *Server) take(
 		key := keyOf(p.Stream, p.Name)
 		b, lives, err := cmp.Or(s.entries[key], &entry{}).follow(p, now)
 		if err != nil {
-			return nil, nil, err
+			return nil, nil, nil, err
 		}
 		names[i], known[i].Branches = b.Target(p.Name), []Branch{b.Branch}
 		st, err := s.store.Stream(ctx, names[i])
-		if errors.Is(err, aof.ErrNotFound) {
-			missing, err = append(missing, names[i]), from.Create(p.Name)
-		} else if err == nil {
-			b.Into = st.Info().ID
+		if err == nil || errors.Is(err, aof.ErrNotFound) {
+			err = from.mayWrite(p.Name, b, st)
 		}
-		if err != nil {
-			return nil, nil, err
+		switch {
+		case err != nil:
+			return nil, nil, nil, err
+		case st != nil:
+			b.Into = st.Info().ID
+		case b.Suffix != "":
+			branches = append(branches, names[i])
+			fallthrough
+		default:
+			missing = append(missing, names[i])
 		}
 		b.Sender, b.Via = r.key(), union(union([]ID{l.Store}, p.Via), b.Via)
 		b.Via = b.Via[:min(len(b.Via), MostVia+1)]
@@ -216,17 +276,22 @@ func (s *Server) take(
 		missing = append(missing, Stream)
 	}
 	if len(missing) > 0 {
-		return nil, missing, nil
+		return nil, missing, branches, nil
 	}
 	r.count(s.rows[r.key()], records, now)
 	room, done := from.Room(ctx)
 	defer done()
-	if err := s.write(room, s.store, append(items, &item{Sender: r}), l.parts(names, records), l.Groups); err != nil {
-		return nil, nil, err
+	parts, err := s.write(room, s.store, append(items, &item{Sender: r}), l.parts(names, records), l.Groups)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	for i, part := range parts {
+		piece := l.Parts[2*i]
+		known[piece].Receipt = receiptOf(l.Streams[piece].Stream, &known[piece].Branches[0], part.Cursor)
 	}
 	a := s.standing()
 	a.Streams = known
-	return &Taken{Stream: own, Version: a.Version, server: s, from: from, answer: a}, nil, nil
+	return &Taken{Stream: own, Version: a.Version, server: s, from: from, answer: a}, nil, nil, nil
 }
 
 // ready returns Stream if it exists and no retention trims it, or nil.
@@ -244,14 +309,16 @@ func (s *Server) ready(ctx context.Context) *aof.Stream {
 // creators is how many streams are created at the same time. They share their syncs.
 const creators = 256
 
-// create creates streams that may exist by now.
-func (s *Server) create(ctx context.Context, from *Caller, names []string) error {
+// create creates streams that may exist by now. Those that are also in branches get branchMetadata.
+func (s *Server) create(ctx context.Context, from *Caller, names []string, branches ...string) error {
+	slices.Sort(branches)
 	for some := range slices.Chunk(names, creators) {
 		var all sync.WaitGroup
 		room, done := from.Room(ctx)
 		errs := make([]error, len(some))
 		for i, name := range some {
-			all.Go(func() { errs[i] = s.createOne(room, name) })
+			_, isBranch := slices.BinarySearch(branches, name)
+			all.Go(func() { errs[i] = s.createOne(room, from, name, isBranch) })
 		}
 		all.Wait()
 		done()
@@ -265,9 +332,18 @@ func (s *Server) create(ctx context.Context, from *Caller, names []string) error
 	return nil
 }
 
-func (s *Server) createOne(ctx context.Context, name string) error {
+func (s *Server) createOne(ctx context.Context, from *Caller, name string, isBranch bool) error {
 	if name != Stream {
-		_, err := s.store.OpenStream(ctx, name, nil)
+		var o aof.StreamOptions
+		if isBranch {
+			o.Metadata = []byte(branchMetadata)
+		}
+		_, err := s.store.CreateStream(ctx, name, &o)
+		if errors.Is(err, aof.ErrExists) {
+			_, err = s.store.OpenStream(ctx, name, &o) // which waits until the other creation is durable
+		} else if from.Created != nil {
+			from.Created(name, err)
+		}
 		return err
 	}
 	st, err := s.store.OpenStream(ctx, name, &aof.StreamOptions{Retention: &aof.Retention{}})

@@ -2,6 +2,8 @@ package sent
 
 import (
 	"context"
+	"errors"
+	"io"
 	"iter"
 	"slices"
 	"strings"
@@ -33,6 +35,26 @@ type Handle struct {
 	ID     ID
 	Bounds aof.Bounds // as of Open
 	Reader func(aof.ReaderOptions) (*aof.Reader, error)
+}
+
+// Has reports whether a record is in the history of a stream, even if it has been trimmed.
+func (h Handle) Has(ctx context.Context, m Mark) (bool, error) {
+	if m.Seq == 0 {
+		return true, nil
+	}
+	r, err := h.Reader(aof.ReaderOptions{FromCursor: m.In(h.ID), To: m.Seq, LocalOnly: true})
+	if err == nil {
+		_, err = r.Next(ctx)
+		_ = r.Close() // which never fails
+	}
+	switch {
+	case errors.Is(err, aof.ErrDiverged), errors.Is(err, aof.ErrStale) && m.Seq > h.Bounds.Durable:
+		return false, nil
+	case errors.Is(err, io.EOF), errors.Is(err, aof.ErrTrimmed), errors.Is(err, aof.ErrCorrupt),
+		errors.Is(err, aof.ErrNotLocal):
+		return true, nil
+	}
+	return false, err
 }
 
 // Open returns a stream of a Source. ErrNotFound: there is none of that name.

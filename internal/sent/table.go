@@ -74,6 +74,7 @@ type Table struct {
 	entries map[string]*entry
 	rows    map[ID]*row
 	via     map[uint32][]ID // by the id of a stream: the stores that its records came through
+	inVia   map[hop]bool    // the elements of via, so that adding one takes constant time
 	tidying tidying
 }
 
@@ -91,6 +92,7 @@ func (t *Table) reset(stream ID) {
 	}
 	t.at, t.safe, t.tidying = Mark{}.In(stream), 0, tidying{}
 	t.entries, t.rows, t.via = map[string]*entry{}, map[ID]*row{}, map[uint32][]ID{}
+	t.inVia = map[hop]bool{}
 }
 
 // with calls do while no other call uses the table, and the table has all durable records of Stream.
@@ -190,8 +192,22 @@ func (t *Table) apply(it *item, version aof.Seq) {
 	} else {
 		e.branches = append(e.branches, b)
 	}
-	t.via[b.Into] = union(t.via[b.Into], b.Via)
+	for i, store := range b.Via {
+		// The first store is the sender, which has a row too. Nothing else would bound the number of the others.
+		if h := (hop{b.Into, store}); !t.inVia[h] && (i == 0 || len(t.via[b.Into]) < mostHops) {
+			t.inVia[h], t.via[b.Into] = true, append(t.via[b.Into], store)
+		}
+	}
 }
+
+// hop says that records of a stream came through a store.
+type hop struct {
+	stream uint32
+	store  ID
+}
+
+// mostHops is the number of stores for one stream beyond which the table only adds direct senders.
+const mostHops = 4096
 
 // union appends the elements of more that all lacks.
 func union(all, more []ID) []ID {
@@ -228,12 +244,14 @@ func appendItems(items []*item, key string, branches []*history, lives []Span) [
 
 // write accepts one commit with the items and the parts, and adds the items to the table. The items come first, so that
 // a reader of all streams sees the commit's last record. ErrMismatch: Stream has a record that the table lacks.
-func (t *Table) write(ctx context.Context, store *aof.Store, items []*item, parts []aof.Part, groups []int) error {
+func (t *Table) write(
+	ctx context.Context, store *aof.Store, items []*item, parts []aof.Part, groups []int,
+) ([]aof.PartReceipt, error) {
 	own := aof.Part{Stream: Stream, Records: make([]aof.Entry, len(items))}
 	for i, it := range items {
 		data, err := json.Marshal(it)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		own.Records[i] = aof.Entry{Type: itemType, Data: data}
 	}
@@ -249,13 +267,13 @@ func (t *Table) write(ctx context.Context, store *aof.Store, items []*item, part
 		Groups: append(slices.Repeat([]int{1}, len(items)), groups...), // readers see the commits of the sender
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, it := range items {
 		t.apply(it, done.Parts[0].Last)
 	}
 	t.at = done.Parts[0].Cursor
-	return nil
+	return done.Parts[1:], nil
 }
 
 // Via calls each with the stores that the records of a stream came through, for each of some StreamInfo.IDs. The

@@ -87,7 +87,7 @@ func (s *Server) rewrite(ctx context.Context, from *Caller, collect func() []*it
 	defer done()
 	return s.with(ctx, func() error {
 		for items := range slices.Chunk(collect(), int(max(1, s.store.Options().MaxBatch/itemBytes))) {
-			if err := s.write(ctx, s.store, items, nil, nil); err != nil {
+			if _, err := s.write(ctx, s.store, items, nil, nil); err != nil {
 				return err
 			}
 		}

@@ -71,6 +71,7 @@ type Stream struct {
 	Gaps     [][2]uint64 `json:"gaps,omitempty"` // the first and the last seq of each
 	Into     string      `json:"into,omitempty"` // with ownName in the place of the stream's name
 	Parted   uint64      `json:"parted,omitempty"`
+	Receipt  string      `json:"receipt,omitempty"`
 }
 
 // Record is the seq of a record, and the Epoch of its cursor.

@@ -40,3 +40,9 @@ func CheckName(name string) (why string) {
 	}
 	return ""
 }
+
+// WhyReserved explains the refusal to change a stream for which aof.IsReservedStream is true.
+func WhyReserved(name string) string {
+	return "stream " + name + " is reserved: the server keeps its own state there, such as the cursors of its senders, " +
+		"and nobody else writes to it. Without that state, records can arrive a second time"
+}
