@@ -24,6 +24,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/aofhttp/tokenfile"
+	"github.com/aof2/aof/internal/human"
 	"github.com/aof2/aof/internal/settings"
 	"github.com/aof2/aof/object"
 )
@@ -241,7 +242,7 @@ type noter func(format string, args ...any)
 
 // note tells the user something on stderr that is neither result nor failure.
 func (a *app) note(format string, args ...any) {
-	fmt.Fprintf(a.err, "aof: note: "+format+"\n", args...)
+	fmt.Fprintf(a.err, "aof: note: %s\n", human.Visible(fmt.Sprintf(format, args...)))
 }
 
 // settle finds out what the settings are for a store that is there, or with create may be made. If the store is on

@@ -118,6 +118,11 @@ func readCommit(ctx context.Context, a *app, file string) (*aof.Commit, error) {
 	if err != nil {
 		return nil, usagef("nothing was appended. `aof commit --help` shows a commit", "%s: %v", ins[0].name, err)
 	}
+	for i := range commit.Append {
+		if err := checkAppendedName(commit.Append[i].Stream); err != nil {
+			return nil, err
+		}
+	}
 	return commit, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/internal/checkup"
+	"github.com/aof2/aof/internal/human"
 	"github.com/aof2/aof/object"
 )
 
@@ -205,7 +206,7 @@ func (a *app) complain(ctx context.Context, err error) int {
 		if errors.As(err, &stopped) {
 			far, do = stopped.far, stopped.do
 		}
-		fmt.Fprintf(a.err, "aof: interrupted: %s\n%s", far, advice(do))
+		fmt.Fprintf(a.err, "aof: interrupted: %s\n%s", human.Visible(far), advice(do))
 		return exitSignal + int(s)
 	}
 	var end *endError
@@ -220,7 +221,7 @@ func (a *app) complain(ctx context.Context, err error) int {
 	if a.lockWait > 0 && errors.Is(err, aof.ErrLocked) {
 		f.do = "wait longer with --lock-wait, " + f.do
 	}
-	fmt.Fprintf(a.err, "aof: %s\n%s", f.what, advice(f.do))
+	fmt.Fprintf(a.err, "aof: %s\n%s", human.Visible(f.what), advice(f.do))
 	return f.code
 }
 
@@ -249,7 +250,7 @@ func advice(do string) string {
 	if do == "" {
 		return ""
 	}
-	return "     " + do + "\n"
+	return "     " + human.Visible(do) + "\n"
 }
 
 // classify finds the exit code and the advice for an error.

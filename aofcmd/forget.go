@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/human"
 )
 
 const forgetHelp = `Delete a stream, or with --before its records below SEQ, and wait until no file of the store
@@ -70,7 +71,7 @@ func (a *app) forgetCommand() *cobra.Command {
 				return usagef("give one stream, or leave out --before and --id", "--before and --id are for one stream")
 			}
 			for _, name := range args {
-				if err := cmp.Or(checkName(name), spareCursors(name, false)); err != nil {
+				if err := cmp.Or(checkName(name), spareReserved(name, false)); err != nil {
 					return err
 				}
 			}
@@ -139,7 +140,7 @@ type forgetPlan struct {
 }
 
 func (a *app) wouldForget(v *aof.View, name string, o aof.ForgetOptions) error {
-	if err := spareCursorsByID(v.Streams(), o.ID); err != nil {
+	if err := spareReservedByID(v.Streams(), o.ID); err != nil {
 		return err
 	}
 	there := false
@@ -156,8 +157,9 @@ func (a *app) wouldForget(v *aof.View, name string, o aof.ForgetOptions) error {
 		return &failure{
 			code: exitNotFound,
 			what: fmt.Sprintf("there is no stream %s in %s, and no complete file has records of one that was deleted", quoteName(name), a.dir),
-			do:   "if it was deleted a short time ago, the file that is being written may have some: `aof forget " + quoteName(name) + "` removes those too",
-			err:  err,
+			do: "if it was deleted a short time ago, the file that is being written may have some: `" +
+				commandFor("forget", name) + "` removes those too",
+			err: err,
 		}
 	}
 	if err != nil {
@@ -211,7 +213,7 @@ func (p forgetPlan) text(w io.Writer) {
 const outOfReach = "snapshots of the disk, older versions of objects, backups, buckets that the store used before, and other copies of the directory"
 
 func (a *app) forget(ctx context.Context, s *aof.Store, name string, o aof.ForgetOptions) error {
-	if err := spareCursorsByID(s.Streams(), o.ID); err != nil {
+	if err := spareReservedByID(s.Streams(), o.ID); err != nil {
 		return err
 	}
 	report := forgetReport{Stream: name, ID: o.ID, backup: isBackup(s)}
@@ -327,14 +329,14 @@ func (r forgetReport) original(w io.Writer) {
 
 // again is the command that continues.
 func (r forgetReport) again(o aof.ForgetOptions) string {
-	again := "aof forget " + quoteName(r.Stream)
-	if r.ID != 0 {
-		again = fmt.Sprintf("aof forget --id %d", r.ID)
-	}
+	var flags []string
 	if o.Before != 0 {
-		again += fmt.Sprintf(" --before %d", o.Before)
+		flags = []string{fmt.Sprintf("--before %d", o.Before)}
 	}
-	return again
+	if r.ID != 0 {
+		return human.Command("forget --id", []string{fmt.Sprint(r.ID)}, flags...)
+	}
+	return commandFor("forget", r.Stream, flags...)
 }
 
 // remains says where such records may still be, and how to go on.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/human"
 )
 
 // forgetMany forgets several streams at once, so that a pack that holds records of many is written again once. What was deleted before under one
@@ -27,7 +28,7 @@ func (a *app) forgetMany(ctx context.Context, s *aof.Store, names []string) erro
 	var left *aof.RemainsError
 	switch {
 	case errors.As(err, &left):
-		return a.remains("aof forget "+spaced(names), isBackup(s), left)
+		return a.remains(human.Command("forget", names), isBackup(s), left)
 	case err != nil && len(found) == 0: // nothing was looked at
 		return notForgotten(a.dir, "", s.Recovery(), err)
 	case err != nil:

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/human"
 )
 
 const keptHelp = `When another machine takes over, the records that only this one had are kept in the
@@ -174,7 +175,7 @@ func (l keptList) text(w io.Writer) {
 	}
 	for _, k := range l.Kept {
 		fmt.Fprintf(w, "%s: %s, %s, since %s; %s had taken over\n", k.Dir, plural(k.Records, "record"),
-			sizeText(k.Bytes), k.Since.Format(time.RFC3339), cmp.Or(k.To, "another machine"))
+			sizeText(k.Bytes), k.Since.Format(time.RFC3339), human.Visible(cmp.Or(k.To, "another machine")))
 		for _, s := range k.Streams {
 			s.text(w)
 		}
@@ -183,7 +184,7 @@ func (l keptList) text(w io.Writer) {
 		}
 		switch {
 		case k.Problem != "":
-			fmt.Fprintf(w, "  this list may be incomplete: %s\n", k.Problem)
+			fmt.Fprintf(w, "  this list may be incomplete: %s\n", human.Visible(k.Problem))
 		case !k.Appended.IsZero():
 			fmt.Fprintf(w, "  appended again at %s; %s\n", k.Appended.Format(time.RFC3339), howToDelete(k.Dir))
 		case k.Records > 0:
@@ -195,7 +196,7 @@ func (l keptList) text(w io.Writer) {
 }
 
 func howToDelete(dir string) string {
-	return "delete the directory with `rm -r " + quoteName(dir) + "`"
+	return "delete the directory with `rm -r " + human.ShellWords([]string{dir}) + "`"
 }
 
 func (s *keptStream) text(w io.Writer) {
@@ -205,7 +206,8 @@ func (s *keptStream) text(w io.Writer) {
 			fmt.Fprintf(w, "  %s: %s\n", name, fmt.Sprintf(format, args...))
 		}
 	}
-	say(s.Deleted, "ITS DELETION WAS TAKEN BACK; repeat `aof rm %s` or `aof forget %[1]s` on the leader", name)
+	say(s.Deleted, "ITS DELETION WAS TAKEN BACK; repeat `%s` or `%s` on the leader",
+		commandFor("rm", s.Stream), commandFor("forget", s.Stream))
 	say(s.Created, "its creation was taken back")
 	say(s.Records > 0 && s.First == 0, "%s", plural(s.Records, "record"))
 	say(s.Records > 0 && s.First != 0, "%s, formerly %s", plural(s.Records, "record"), seqRange(s.First, s.Last))

@@ -167,7 +167,7 @@ func (f *retentionFlags) check(args []string) error {
 		return usagef("name a limit, or --keep-all, or --default", "aof retention set wants to know how much to keep")
 	}
 	if action == "set" && !f.keepAll {
-		return cmp.Or(checkName(args[1]), spareCursors(args[1], false))
+		return cmp.Or(checkName(args[1]), spareReserved(args[1], false))
 	}
 	if len(args) == 2 {
 		return checkName(args[1])

@@ -30,7 +30,7 @@ disk space that was freed, in bytes:
 		Example: "  aof rm orders --dry-run\n  aof rm orders\n  aof rm -- '-odd name'",
 		Args:    arguments(1, 1, "STREAM"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(checkName(args[0]), spareCursors(args[0], force)); err != nil {
+			if err := cmp.Or(checkName(args[0]), spareReserved(args[0], force)); err != nil {
 				return err
 			}
 			plan := func(v *aof.View) error { return a.wouldRemove(cmd.Context(), v, args[0]) }

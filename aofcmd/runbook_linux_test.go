@@ -48,6 +48,7 @@ var situations = map[string][]situation{
 		{"without a backup", deletedWithoutABackup},
 		{"appended", aWrongAppend},
 	},
+	"A sender is silent or has a gap":              {{"silent", aSilentSender}},
 	"Somebody has to be forgotten":                 {{"in store, bucket and backup", peopleToForget}, {"in a store that was moved", forgettingAfterAMove}},
 	"Somebody used a copy of the store":            {{"the original goes on", aStartedCopy}},
 	"The bucket is lost or has a new owner":        {{"beside the program", aNewBucketBeside}, {"with the program stopped", aNewBucketAlone}},

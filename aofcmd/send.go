@@ -128,8 +128,8 @@ func (s *sender) greet(v *aof.View) error {
 	servers, err := v.Sending().Servers()
 	for _, other := range servers {
 		if other.Server != s.url && other.Reached.IsZero() {
-			s.app.note("the store also keeps records for %s, which has never answered. If that URL is wrong: "+
-				"`aof send --stop %[1]s`", quoteName(other.Server))
+			s.app.note("the store also keeps records for %s, which has never answered. If that URL is wrong: `%s`",
+				quoteName(other.Server), commandFor("send --stop", other.Server))
 		}
 	}
 	return err

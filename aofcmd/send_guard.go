@@ -8,32 +8,31 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // This file keeps the verbs that change streams from doubling or losing sent records by mistake.
 
-const cursorsAre = "the server notes in " + aof.SendersStream + " how far it has the records of its senders"
-
-// forceFlag adds the flag with which spareCursors is passed.
+// forceFlag adds the flag that overrides spareReserved.
 func forceFlag(cmd *cobra.Command, force *bool) {
 	cmd.Flags().BoolVar(force, "force", false, "do it to "+aof.SendersStream+" too, although senders then repeat records")
 }
 
-// spareCursors refuses to remove records of aof.SendersStream without --force. A script that trims each stream of aof
-// ls meets that one too, so --yes is not enough.
-func spareCursors(name string, force bool) error {
-	if name != aof.SendersStream || force {
+// spareReserved refuses to remove records of a reserved stream without --force. A script that trims each stream of aof
+// ls meets those too, so --yes is not enough.
+func spareReserved(name string, force bool) error {
+	if !aof.IsReservedStream(name) || force {
 		return nil
 	}
 	return usagef("leave it out: the server trims it by itself. If it is damaged, or no store sends any more, "+
-		"`aof trim` and `aof rm` take --force", "%s. Without these notes, they send their records a second time", cursorsAre)
+		"`aof trim` and `aof rm` take --force", "%s", wire.WhyReserved(name))
 }
 
-// spareCursorsByID is spareCursors for a stream that is given by its number.
-func spareCursorsByID(streams iter.Seq2[string, aof.StreamInfo], id uint32) error {
+// spareReservedByID is spareReserved for a stream that is given by its number.
+func spareReservedByID(streams iter.Seq2[string, aof.StreamInfo], id uint32) error {
 	for name, info := range streams {
 		if info.ID == id {
-			return spareCursors(name, false)
+			return spareReserved(name, false)
 		}
 	}
 	return nil
@@ -41,8 +40,8 @@ func spareCursorsByID(streams iter.Seq2[string, aof.StreamInfo], id uint32) erro
 
 // checkAppendedName is checkName for a stream that gets records.
 func checkAppendedName(name string) error {
-	if name == aof.SendersStream {
-		return usagef("name another stream", "%s, and nobody else writes to it", cursorsAre)
+	if aof.IsReservedStream(name) {
+		return usagef("nothing was appended: name another stream", "%s", wire.WhyReserved(name))
 	}
 	return checkName(name)
 }

@@ -222,6 +222,9 @@ func (s *sender) explain(err error) error {
 		do := "raise the limits of the server, or give the record up with `aof trim` here"
 		if answered && answer.Kind == "forbidden" {
 			do = "look at --prefix, or give the token the right at the server: `aof token change NAME --allow GRANT`"
+		} else if errors.Is(err, senders.ErrCursorLost) {
+			do = "restore the server from a backup. To accept duplicates instead, send again after `" +
+				commandFor("send --stop", s.url) + "`"
 		}
 		return &failure{code: classify((&remote{app: s.far}).explain("", err)).code, what: what, do: do}
 	case errors.Is(err, cold.ErrUnavailable) && s.app.settings.Given.Bucket == "": // the bucket of this store
@@ -235,14 +238,14 @@ func (s *sender) explain(err error) error {
 		}
 		return &failure{code: exitIO, what: what, do: "make room at the server, and trim nothing here" + runAgain}
 	case answered && answer.Status == http.StatusNotFound && answer.Kind == "invalid": // it lacks the routes
-		do := "if the URL is wrong instead, such as by a path at its end: `aof send --stop " + s.url + "`"
+		do := "if the URL is wrong instead, such as by a path at its end: `" + commandFor("send --stop", s.url) + "`"
 		return &failure{code: exitUnavailable, what: s.url + ": " + answer.Detail, do: do}
 	case errors.Is(err, senders.ErrNotInBucket):
 		_, why, _ := strings.Cut(err.Error(), senders.ErrNotInBucket.Error())
 		what := s.url + " has the records, and its bucket does not" + why
 		return &failure{code: exitUnavailable, what: what, do: "`aof info` at the server says more about its bucket"}
 	case isItself(err):
-		do := "name another server. If `aof info` still lists this one, run `aof send --stop " + s.url + "`"
+		do := "name another server. If `aof info` still lists this one, run `" + commandFor("send --stop", s.url) + "`"
 		return &failure{code: exitUsage, what: strings.TrimPrefix(plain(err), "invalid: "), do: do}
 	}
 	return (&remote{app: s.far}).explain("", err)

@@ -78,3 +78,8 @@ func cell(word string) string {
 	}
 	return word
 }
+
+// commandFor returns a command to suggest for one stream or URL, quoted for a shell.
+func commandFor(command, name string, flags ...string) string {
+	return human.Command(command, []string{name}, flags...)
+}

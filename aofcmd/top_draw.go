@@ -76,7 +76,7 @@ func (s *sight) draw(w io.Writer) {
 		}
 	}
 	if s.silent != "" {
-		fmt.Fprintf(w, "NO ANSWER  %s\n\n", s.silent)
+		fmt.Fprintf(w, "NO ANSWER  %s\n\n", human.Visible(s.silent))
 	}
 	if len(n.Findings) == 0 && s.silent == "" {
 		fmt.Fprint(w, "All is well.\n")
@@ -112,6 +112,7 @@ func (s *sight) draw(w io.Writer) {
 func (s *sight) say(w io.Writer, indent, text string) {
 	line := ""
 	for word := range strings.FieldsSeq(text) {
+		word = human.Visible(word)
 		if line != "" && s.width > 0 && utf8.RuneCountInString(indent+line+word) > s.width {
 			fmt.Fprintln(w, indent+strings.TrimSpace(line))
 			line = ""

@@ -35,7 +35,7 @@ disk space that was freed, in bytes:
 		Example: "  aof trim orders --before 1000 --dry-run\n  aof trim orders --before 1000\n  aof trim orders --older-than 90d --json",
 		Args:    arguments(1, 1, "STREAM --before SEQ"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(checkName(args[0]), spareCursors(args[0], force)); err != nil {
+			if err := cmp.Or(checkName(args[0]), spareReserved(args[0], force)); err != nil {
 				return err
 			}
 			if what.before.set == what.olderThan.set {

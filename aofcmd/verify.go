@@ -180,7 +180,7 @@ func (r *verifyReport) wayFor(d wire.Damage, packs []aof.PackInfo) string {
 	if stream == "" {
 		return ""
 	}
-	return "the bucket has copies of damaged packs: `aof hydrate " + quoteName(stream) + "` fetches them again"
+	return "the bucket has copies of damaged packs: `" + commandFor("hydrate", stream) + "` fetches them again"
 }
 
 // mostWays is how many ways to mend damage are named at a time.
@@ -192,7 +192,7 @@ func (r *verifyReport) verdict() error {
 	behind := ""
 	for _, d := range r.rest {
 		if d.First > 0 && d.Stream != "" {
-			behind = fmt.Sprintf("`aof cat %s --keep-going` passes over the damage", quoteName(d.Stream))
+			behind = "`" + commandFor("cat", d.Stream, "--keep-going") + "` passes over the damage"
 			break
 		}
 	}
