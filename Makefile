@@ -2,14 +2,14 @@
 # continuous integration run the same lines.
 
 .DEFAULT_GOAL := help
-.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-send upgrade alerts bench page bench-quick bench-find bench-against baseline demo man dist deb dist-test cross ci clean
+.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-minio soak-seaweedfs soak-send upgrade alerts bench page bench-quick bench-find bench-against baseline demo man dist deb dist-test cross ci clean
 
 BENCHTIME ?= 1s
 OUT ?= bench/results
 COMMIT ?= HEAD
 
 help: ## Show this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 check: ## Format, vet, lint, layering, released API, tests at their whole size and race tests: run it before you send a change
 	AOF_TESTS=whole RACE_ALL=1 .ci/run modules format vet lint layering api whole crash race
@@ -40,6 +40,12 @@ soak: soak-pair ## Two hours of mixed load, kills and full disks (root; without,
 
 soak-pair: ## The first part of soak: 200 takeovers of a pair over a real S3 server (root; without, a proxy cuts the lines)
 	cd object/s3/s3test && AOF_SOAK=$${AOF_SOAK:-2h} go test -count=1 -v -timeout 0 -run '^TestAPairIsTakenOver'
+
+soak-minio: ## 30 failovers of a pair over the minio on PATH: AOF_TAKEOVERS=3 is shorter
+	AOF_SOAK_SERVER=minio AOF_TAKEOVERS=$${AOF_TAKEOVERS:-30} $(MAKE) soak-pair
+
+soak-seaweedfs: ## The same over SeaweedFS, with the weed on PATH
+	AOF_SOAK_SERVER=weed AOF_TAKEOVERS=$${AOF_TAKEOVERS:-30} $(MAKE) soak-pair
 
 soak-send: ## Forty stores send to a server for ten minutes, while they are killed, cut off and lose disks: AOF_SOAK=1m is shorter
 	SOAK_SEND=$${AOF_SOAK:-10m} go test -count=1 -v -timeout 0 -run '^TestSendersThatAreKilled' ./aofcmd

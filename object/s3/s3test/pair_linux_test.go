@@ -35,7 +35,7 @@ type soak struct {
 }
 
 // The soak of a pair ends after AOF_SOAK, or after AOF_TAKEOVERS takeovers. With AOF_SOAK_DIR, the directories and logs
-// of the machines stay there.
+// of the machines stay there. AOF_SOAK_SERVER names an installed S3 server to use instead of versitygw.
 func TestAPairIsTakenOverAgainAndAgain(t *testing.T) {
 	if os.Getenv("AOF_SOAK") == "" {
 		t.Skip("make soak runs it")
@@ -44,7 +44,12 @@ func TestAPairIsTakenOverAgainAndAgain(t *testing.T) {
 	must(t, err)
 	most, err := strconv.Atoi(cmp.Or(os.Getenv("AOF_TAKEOVERS"), "200"))
 	must(t, err)
-	server := s3test.Start(t) // also before a namespace, in which the server could not be built
+	installed := os.Getenv("AOF_SOAK_SERVER")
+	var server *s3test.Server
+	if installed == "" {
+		server = s3test.Start(t) // also before a namespace, in which the server could not be built
+		server.Bucket(t, "bucket")
+	}
 	program := os.Getenv(programVariable)
 	if program == "" {
 		program = filepath.Join(t.TempDir(), "aof")
@@ -54,6 +59,9 @@ func TestAPairIsTakenOverAgainAndAgain(t *testing.T) {
 		if ranInANamespace(t, program) {
 			return
 		}
+	}
+	if installed != "" {
+		server = startInstalled(t, installed)
 	}
 	s := startSoak(t, server, program)
 	faults := []drill.Fault{
@@ -92,11 +100,10 @@ var freeze = drill.Fault{
 
 func startSoak(t *testing.T, server *s3test.Server, program string) *soak {
 	t.Helper()
-	server.Bucket(t, "bucket")
 	t.Setenv("AWS_PROFILE", owner)
 	lease, err := time.ParseDuration(cmp.Or(os.Getenv("AOF_SOAK_LEASE"), "2s"))
 	must(t, err)
-	s := &soak{t: t, lease: lease, objects: newObjects(t, server.Dir), lines: map[string]*line{}}
+	s := &soak{t: t, lease: lease, objects: newObjects(t, server), lines: map[string]*line{}}
 	lines := [2]*line{newLine(t, server), newLine(t, server)}
 	o := drill.Options{Program: program, Dir: cmp.Or(os.Getenv("AOF_SOAK_DIR"), t.TempDir()), Lease: lease}
 	for i, l := range lines {
