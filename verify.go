@@ -154,6 +154,9 @@ func verify(ctx context.Context, fsy fsys.FS, j *journal.Journal, ledger *ledger
 		for _, b := range bad {
 			rep.Damage = append(rep.Damage, Damage{File: b.Name, Length: b.Size, Problem: "the snapshot does not verify"})
 		}
+		for _, d := range j.Directory.Unrepaired() {
+			rep.Damage = append(rep.Damage, publicDamage(d, ""))
+		}
 	}
 	files := j.DataFiles()
 	var total int64

@@ -66,9 +66,14 @@ type File struct {
 // segment.ErrDamaged, or that of a read.
 func Open(ctx context.Context, r io.ReaderAt, size int64) (*File, error) {
 	f := &File{r: r, size: size}
-	head := make([]byte, min(size, segment.HeaderBytes))
+	head := make([]byte, min(size, segment.StartBytes))
 	if err := segment.ReadFull(r, head, 0); err != nil {
 		return nil, err
+	}
+	if fix := segment.CorrectStart(head); fix != nil {
+		var d Damage
+		d.Off, d.Len, d.Problem = fix.Damage()
+		f.r, f.damage = corrected{r, fix}, []Damage{d}
 	}
 	h, headErr := segment.DecodeHeader(head)
 	switch {
@@ -102,6 +107,19 @@ func Open(ctx context.Context, r io.ReaderAt, size int64) (*File, error) {
 		return nil, fmt.Errorf("it is compressed with zstd and no seek table is at its end: %w", segment.ErrDamaged)
 	}
 	return f, f.findBehind(func() error { return ErrForeign })
+}
+
+// corrected reads a file with one changed byte undone.
+type corrected struct {
+	r   io.ReaderAt
+	fix *segment.Correction
+}
+
+// ReadAt implements io.ReaderAt.
+func (c corrected) ReadAt(p []byte, off int64) (int, error) {
+	n, err := c.r.ReadAt(p, off)
+	c.fix.Apply(p[:n], off)
+	return n, err
 }
 
 // findBehind opens what has lost its beginning: what it is shows the footer at its end, or else is to be found out.

@@ -48,13 +48,13 @@ func TestTheFirstFileIsMissedByThoseBehindIt(t *testing.T) {
 		harm func(t *testing.T, m *memfs.Mem)
 	}{
 		{"its first frame does not verify, and nothing else in it says that it was in use", func(t *testing.T, m *memfs.Mem) {
-			spoil(t, m, 1, segment.HeaderBytes+20)
+			garble(t, m, 1, segment.HeaderBytes+20)
 		}},
 		{"its first frame is gone", func(t *testing.T, m *memfs.Mem) { wipe(t, m, 1, segment.HeaderBytes, rollBytes) }},
 		{"everything behind its header is gone", func(t *testing.T, m *memfs.Mem) {
 			wipe(t, m, 1, segment.HeaderBytes, testFileSize-segment.HeaderBytes)
 		}},
-		{"its header does not verify", func(t *testing.T, m *memfs.Mem) { spoil(t, m, 1, 50) }},
+		{"its header does not verify", func(t *testing.T, m *memfs.Mem) { garble(t, m, 1, 50) }},
 		{"it is cut within its header", func(_ *testing.T, m *memfs.Mem) { m.CutFile(fileName(1), 100) }},
 		{"it is deleted", func(_ *testing.T, m *memfs.Mem) { m.DeleteFile(fileName(1)) }},
 		{"another file is in its place", func(_ *testing.T, m *memfs.Mem) { m.DuplicateFile(fileName(3), fileName(1)) }},
@@ -88,7 +88,7 @@ func TestTheFirstFileIsMissedByThoseBehindIt(t *testing.T) {
 func TestTheChainGoesOnBehindTheMissingStart(t *testing.T) {
 	harms := map[string]func(t *testing.T, m *memfs.Mem){
 		"it is deleted":              func(_ *testing.T, m *memfs.Mem) { m.DeleteFile(fileName(2)) },
-		"its header does not verify": func(t *testing.T, m *memfs.Mem) { spoil(t, m, 2, 50) },
+		"its header does not verify": func(t *testing.T, m *memfs.Mem) { garble(t, m, 2, 50) },
 	}
 	for name, harm := range harms {
 		t.Run(name, func(t *testing.T) {

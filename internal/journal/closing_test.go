@@ -167,7 +167,7 @@ func TestNoFileStaysOpenThatHasNoPlace(t *testing.T) {
 		t.Fatal(err)
 	}
 	mem := w.kill()
-	spoil(t, mem, 2, segment.HeaderBytes+8)
+	garble(t, mem, 2, segment.HeaderBytes+8)
 	counting := &countingFS{FS: mem}
 	w = open(t, mem, life{fs: counting, view: true})
 	if w.found.ReadOnly == nil || counting.open.Load() == 0 {

@@ -91,7 +91,7 @@ const (
 	ReadOnly
 	ClockWentBack
 	NoRoom      // the disk has no room for accepted frames: they are written once it has
-	Sidestepped // a hot file is damaged, and its records are read from a pack
+	Sidestepped // a hot file is damaged, and its records are read from a pack; without Damage: it was repaired
 	Damaged     // data that was not read at open does not verify
 	Upgraded    // the store was first changed in a format that earlier versions refuse
 )

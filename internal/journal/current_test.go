@@ -54,14 +54,14 @@ func TestCurrentSlots(t *testing.T) {
 	}{
 		{"nothing is wrong", func(*testing.T, *memfs.Mem) {}, 104, true, nil},
 		{"the newer slot is torn: the older one holds, and its clean end is not believed", func(t *testing.T, m *memfs.Mem) {
-			poke(t, m, currentName, newer+100, []byte{1})
+			poke(t, m, currentName, newer+100, []byte{1, 1})
 		}, 103, false, nil},
 		{"the older slot is torn: that could have been the newer one", func(t *testing.T, m *memfs.Mem) {
-			poke(t, m, currentName, older+100, []byte{1})
+			poke(t, m, currentName, older+100, []byte{1, 1})
 		}, 104, false, nil},
 		{"both slots are torn", func(t *testing.T, m *memfs.Mem) {
-			poke(t, m, currentName, older+100, []byte{1})
-			poke(t, m, currentName, newer+100, []byte{1})
+			poke(t, m, currentName, older+100, []byte{1, 1})
+			poke(t, m, currentName, newer+100, []byte{1, 1})
 		}, 0, false, segment.ErrDamaged},
 		{"the file is empty", func(_ *testing.T, m *memfs.Mem) { m.CutFile(currentName, 0) }, 0, false, segment.ErrDamaged},
 		{"the file is cut behind the first slot", func(_ *testing.T, m *memfs.Mem) { m.CutFile(currentName, slotBytes) }, 104, true, nil},

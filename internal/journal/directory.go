@@ -14,6 +14,8 @@ import (
 type Directory struct {
 	*core
 
+	unrepaired []read.Damage // see Unrepaired; never changes after Attach
+
 	strays []string      // damaged files that are not part of the journal; never changes after Attach
 	token  chan struct{} // guards the fields below
 

@@ -104,6 +104,10 @@ func (c *Chain) files(data []*File, list *listing) {
 			continue
 		}
 		c.Files = append(c.Files, f.ID)
+		if fix := x.file.Correction; fix != nil {
+			_, _, problem := fix.Damage()
+			c.problem("%s: %s", f.Name(), problem)
+		}
 		end, before := ends[x.predecessor]
 		switch {
 		case !x.rolls:

@@ -60,7 +60,8 @@ type current struct {
 	Lacks      uint32 // features of this version that the slot does not require
 	Joined     bool   // there may be joined frames
 
-	broken bool // a write failed: the slot's content is unknown, and the next write replaces the file
+	corrected [2]bool // the slots in which one changed byte was undone when the file was read
+	broken    bool    // a write failed: the slot's content is unknown, and the next write replaces the file
 }
 
 // names reports whether c names the file.
@@ -150,6 +151,7 @@ func readCurrent(fsy fsys.FS) (c *current, whole bool, err error) {
 	} else {
 		clear(b[n:])
 	}
+	corrected := [2]bool{correctSlot(b[:slotBytes]), correctSlot(b[slotBytes:])}
 	first, err1 := decodeCurrent(b[:slotBytes])
 	second, err2 := decodeCurrent(b[slotBytes:])
 	for _, e := range []error{err1, err2} {
@@ -161,13 +163,16 @@ func readCurrent(fsy fsys.FS) (c *current, whole bool, err error) {
 	case first == nil && second == nil:
 		return nil, false, fmt.Errorf("%s: no slot verifies (%w): %w", currentName, err1, segment.ErrDamaged)
 	case second == nil:
-		return first, allZero(b[slotBytes:]), nil
+		c, whole = first, allZero(b[slotBytes:])
 	case first == nil:
-		return second, allZero(b[:slotBytes]), nil
+		c, whole = second, allZero(b[:slotBytes])
 	case first.Generation > second.Generation:
-		return first, true, nil
+		c, whole = first, true
+	default:
+		c, whole = second, true
 	}
-	return second, true, nil
+	c.corrected = corrected
+	return c, whole, nil
 }
 
 func allZero(b []byte) bool {

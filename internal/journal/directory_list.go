@@ -3,7 +3,6 @@ package journal
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"sort"
 	"strconv"
@@ -129,11 +128,11 @@ func (d *Directory) readIdentity(f *File) (*candidate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("size of %s: %w", f.Name(), err)
 	}
-	b := make([]byte, segment.HeaderBytes)
-	if n, err := f.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("read %s: %w", f.Name(), err)
-	} else if n < len(b) {
-		return nil, errBroken{fmt.Sprintf("it has %d bytes, %s", n, shortHeader)}
+	var b []byte
+	if b, f.Correction, err = f.readStart(); err != nil {
+		return nil, err
+	} else if len(b) < segment.HeaderBytes {
+		return nil, errBroken{fmt.Sprintf("it has %d bytes, %s", len(b), shortHeader)}
 	}
 	header, err := segment.DecodeHeader(b)
 	switch {

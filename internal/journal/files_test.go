@@ -67,22 +67,26 @@ func TestFilesAreHeldAgainstWhatIsKnownOfThem(t *testing.T) {
 			nil,
 		},
 		{
-			"the header of the sealed file does not verify", func(_ *testing.T, m *memfs.Mem) { flip(m, sealed, 50) },
+			"the header of the sealed file does not verify",
+			func(_ *testing.T, m *memfs.Mem) { flip(m, sealed, 50); flip(m, sealed, 50+1) },
 			outcome{records: []string{"a", "b", "c", "d"}, damage: 1},
 			&outcome{damage: 4, readOnly: true},
 		},
 		{
-			"the header of the complete file does not verify", func(_ *testing.T, m *memfs.Mem) { flip(m, complete, 3000) },
+			"the header of the complete file does not verify",
+			func(_ *testing.T, m *memfs.Mem) { flip(m, complete, 3000); flip(m, complete, 3000+1) },
 			outcome{damage: 2, readOnly: true},
 			nil,
 		},
 		{
-			"the header of the open file does not verify", func(_ *testing.T, m *memfs.Mem) { flip(m, last, 50) },
+			"the header of the open file does not verify",
+			func(_ *testing.T, m *memfs.Mem) { flip(m, last, 50); flip(m, last, 50+1) },
 			outcome{records: all[:2], damage: 1, readOnly: true},
 			nil,
 		},
 		{
-			"the header of the prepared file does not verify", func(_ *testing.T, m *memfs.Mem) { flip(m, prepared, 50) },
+			"the header of the prepared file does not verify",
+			func(_ *testing.T, m *memfs.Mem) { flip(m, prepared, 50); flip(m, prepared, 50+1) },
 			outcome{records: all, damage: 1, readOnly: true},
 			nil,
 		},
@@ -319,7 +323,7 @@ func TestOfTwoSuccessorsTheLaterOneCounts(t *testing.T) {
 	lost := mem.Clone()
 	outcome{records: []string{"a", "b"}}.check(t, mem, life{})
 
-	spoil(t, lost, 1, 50) // the header of the one that both follow
+	garble(t, lost, 1, 50) // the header of the one that both follow
 	w = open(t, lost, life{})
 	if got := w.dataFiles(); got[len(got)-1] != 3 || slices.Contains(got, 2) {
 		t.Errorf("behind a file that is lost, the journal is files %v", got)

@@ -35,6 +35,13 @@ func spoil(t *testing.T, m *memfs.Mem, id uint64, off int64) {
 	poke(t, m, fileName(id), off, []byte{^b[0]})
 }
 
+// garble changes two bytes. One changed byte in a header or roll frame would be corrected.
+func garble(t *testing.T, m *memfs.Mem, id uint64, off int64) {
+	t.Helper()
+	spoil(t, m, id, off)
+	spoil(t, m, id, off+1)
+}
+
 // damageIn returns what was reported of one file.
 func (w *world) damageIn(id uint64) (in []read.Damage) {
 	for _, d := range w.found.Damage {
@@ -117,7 +124,7 @@ func TestWhatWasGivenUpStaysSoWithoutTheNextFile(t *testing.T) {
 		harm func(t *testing.T, m *memfs.Mem)
 	}{
 		{"it is deleted", func(_ *testing.T, m *memfs.Mem) { m.DeleteFile(fileName(2)) }},
-		{"its header does not verify", func(t *testing.T, m *memfs.Mem) { spoil(t, m, 2, 50) }},
+		{"its header does not verify", func(t *testing.T, m *memfs.Mem) { garble(t, m, 2, 50) }},
 		{"it is cut within its header", func(_ *testing.T, m *memfs.Mem) { m.CutFile(fileName(2), 100) }},
 	}
 	for _, row := range rows {
@@ -143,7 +150,7 @@ func TestWhatWasGivenUpStaysSoWithoutTheNextFile(t *testing.T) {
 // use. The file before holds the same record, and nothing else.
 func TestAGivenUpRecordIsNoOtherWithoutTheRollFrame(t *testing.T) {
 	mem, _ := givenUp(t)
-	spoil(t, mem, 2, segment.HeaderBytes+20)
+	garble(t, mem, 2, segment.HeaderBytes+20)
 	w := open(t, mem, life{})
 	if got := w.read(w.j.Lane(1)); len(got) == 0 || !slices.Equal(got, []string{"a", "b"}[:len(got)]) {
 		t.Errorf("records are %q", got)

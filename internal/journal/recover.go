@@ -167,6 +167,11 @@ func (r *Recovery) read() error {
 			// the lost slot may have named the same file, after a slot that took another file out
 			r.torn, r.unnamed = true, cur.NextID-1
 		}
+		for slot, corrected := range cur.corrected {
+			if at := slot * slotBytes; corrected && !j.cfg.DurableOnly {
+				r.Note("%s, bytes %d to %d: one changed byte was corrected; nothing is lost", currentName, at, at+slotBytes-1)
+			}
+		}
 		if !whole && !j.cfg.DurableOnly {
 			at := (1 - cur.Generation%2) * slotBytes
 			r.found.Notes = append(r.found.Notes, fmt.Sprintf("%s, bytes %d to %d: this slot does not verify, after a crash in the middle of writing it or by damage; the other one holds", currentName, at, at+slotBytes-1))

@@ -70,6 +70,7 @@ func (r *Recovery) Attach(files []SealedFile, streams []StreamState) *Journal {
 	}
 	r.collectRecycled(byID)
 	r.growFiles()
+	r.repairFiles()
 	r.closeRest()
 	if r.found.ReadOnly != nil {
 		j.mu.fatal = r.found.ReadOnly

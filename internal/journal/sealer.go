@@ -214,6 +214,9 @@ func (b *sealBuilder) walk() error {
 			return err
 		}
 	}
+	if err := b.sl.repairStart(b.file); err != nil {
+		return err
+	}
 	r := &segment.SummingReader{File: b.file}
 	if _, err := r.ReadAt(make([]byte, segment.HeaderBytes), 0); err != nil {
 		return err

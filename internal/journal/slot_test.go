@@ -22,7 +22,7 @@ func newestSlot(t *testing.T, m *memfs.Mem) int64 {
 // returns the one that is left.
 func spoilSlot(t *testing.T, m *memfs.Mem) *current {
 	t.Helper()
-	poke(t, m, currentName, newestSlot(t, m)+3000, []byte{1})
+	poke(t, m, currentName, newestSlot(t, m)+3000, []byte{1, 1})
 	c, whole, err := readCurrent(m)
 	if err != nil || whole {
 		t.Fatalf("what is left of current is %+v, whole %v, %v", c, whole, err)
@@ -73,7 +73,7 @@ func lonelies() []lonely {
 // hold acknowledged records, and is never silently a new or a free one.
 func TestABrokenFileOfALostSlotIsMissing(t *testing.T) {
 	harms := map[string]func(t *testing.T, m *memfs.Mem, id uint64){
-		"a byte of its header":  func(t *testing.T, m *memfs.Mem, id uint64) { spoil(t, m, id, 50) },
+		"its header is garbled": func(t *testing.T, m *memfs.Mem, id uint64) { garble(t, m, id, 50) },
 		"its header is zero":    func(t *testing.T, m *memfs.Mem, id uint64) { wipe(t, m, id, 0, 4096) },
 		"its header is cut":     func(_ *testing.T, m *memfs.Mem, id uint64) { m.CutFile(fileName(id), 4095) },
 		"there is nothing left": func(_ *testing.T, m *memfs.Mem, id uint64) { m.CutFile(fileName(id), 0) },

@@ -34,6 +34,9 @@ type File struct {
 	// Salvages says that a bad sector reads as zeros in every state of the file. It is set before the first read.
 	Salvages bool
 
+	// Correction is applied to every read. It is nil for an intact file, and is set before the file has readers.
+	Correction *segment.Correction
+
 	fs     fsys.FS
 	name   string
 	body   Body // the bytes of a segment, which has no file of its own; nil for a hot file
@@ -136,6 +139,7 @@ func (f *File) readAt(p []byte, off int64, salvage bool) (int, error) {
 	}
 	n, err := f.read(h.File, p, off, salvage)
 	_ = h.Done() // an error in closing does not affect the bytes read
+	f.Correction.Apply(p[:n], off)
 	if f.shut.Load() {
 		return 0, f.whyShut()
 	}

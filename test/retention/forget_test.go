@@ -256,6 +256,7 @@ func TestForgetClearsRecycledFilesThatAreDamaged(t *testing.T) {
 			d.Write(f.Path, free, 0) // as it lies there between Delete and Forget
 			if c.header {
 				d.FlipBit(f.Path, 8*50)
+				d.FlipBit(f.Path, 8*51) // one changed byte would be corrected
 			}
 			if c.footer {
 				d.FlipBit(f.Path, 8*(f.Bytes-20))
