@@ -33,7 +33,7 @@ func TestTheAdviceAfterDamageFitsTheDamage(t *testing.T) {
 			"hidden",
 		},
 		{
-			"the header of the open file", func(c *cli, _, open hotFile) { c.flip(open.path, 100) },
+			"the header of the open file", func(c *cli, _, open hotFile) { c.garble(open.path, 100) },
 			[]string{"and records may be hidden there: whose and how many is not known", "restore the store from a backup", "aof ls"},
 			"all other records",
 		},
@@ -69,7 +69,7 @@ func TestTheAdviceAfterDamageFitsTheDamage(t *testing.T) {
 func TestAStreamWhoseEndIsNotKnownDoesNotVerify(t *testing.T) {
 	t.Parallel()
 	c := layered(t)
-	c.flip(c.takeApart(aof.FileOpen).path, 100)
+	c.garble(c.takeApart(aof.FileOpen).path, 100)
 	r := c.run("verify", "other", "--json")
 	c.wantFailure(r, exitDamage, "nothing that is known of stream other is damaged, but damage elsewhere may hide records of it", "`aof verify` shows what is damaged")
 	if report := decode[verifyReport](t, r.stdout); report.OK || len(report.Damage) > 0 || !report.Hidden {
@@ -82,7 +82,7 @@ func TestWhyAStoreIsReadOnlyIsSaidOnce(t *testing.T) {
 	t.Parallel()
 	c := layered(t)
 	open := c.takeApart(aof.FileOpen)
-	c.flip(open.path, 100)
+	c.garble(open.path, 100)
 	for _, args := range [][]string{
 		{"verify"},
 		{"verify", "orders"},

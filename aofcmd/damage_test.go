@@ -112,6 +112,13 @@ func (c *cli) takeApart(state aof.FileState) hotFile {
 	return f
 }
 
+// garble changes two bytes, which is more than a checksum can undo, and changes them back when called again.
+func (c *cli) garble(path string, at int) {
+	c.t.Helper()
+	c.flip(path, at)
+	c.flip(path, at+1)
+}
+
 // flip changes a bit, and changes it back when called again.
 func (c *cli) flip(path string, at int) {
 	c.t.Helper()
@@ -256,8 +263,8 @@ func TestASlotOfCurrentThatDoesNotVerifyIsNoted(t *testing.T) {
 		c.wantText(r.stderr, "aof: note: "+want)
 		c.flip(current, at)
 	}
-	c.flip(current, 100)
-	c.flip(current, 4196)
+	c.garble(current, 100)
+	c.garble(current, 4196)
 	for _, args := range [][]string{{"verify"}, {"ls"}, {"cat", "orders"}, {"append", "orders"}} {
 		c.fails(exitDamage, []string{current, "no slot verifies", "restore it from a backup"}, args...)
 	}
@@ -273,7 +280,7 @@ func TestAnEndThatIsNotKnownIsAFailure(t *testing.T) {
 	t.Parallel()
 	c := layered(t)
 	open := c.takeApart(aof.FileOpen)
-	c.flip(open.path, 100)
+	c.garble(open.path, 100)
 	endIsNotKnown(c, open.path)
 	endIsNotKnown(c.serve().away(), open.path)
 }

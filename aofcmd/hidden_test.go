@@ -20,7 +20,7 @@ func TestWhatIsIntactInAStoreWithHiddenRecordsIsSaved(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := layered(t)
 			open := c.takeApart(aof.FileOpen)
-			c.flip(open.path, harm(open))
+			c.garble(open.path, harm(open))
 			want := map[string]string{}
 			for _, stream := range []string{"orders", "other"} {
 				want[stream] = c.run("cat", stream, "--keep-going").stdout
