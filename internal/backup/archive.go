@@ -62,6 +62,9 @@ func (a *Archive) Remove(name string) error {
 // Finish implements Target.
 func (a *Archive) Finish(b Beginning) error {
 	for _, s := range b.Snapshots() {
+		if err := snapshot.Fits(s.Content); err != nil {
+			return err
+		}
 		if err := a.file(s.Name, s.Content); err != nil {
 			return err
 		}

@@ -60,6 +60,17 @@ func (kp *keeper) save(ctx context.Context) error {
 	return err
 }
 
+// ReplaceSnapshot has a new snapshot written and a damaged one removed.
+func (c *Coordinator) ReplaceSnapshot(name string) {
+	c.snapshots.Replace(name)
+	c.cfg.Journal.FilesMayBeFree()
+}
+
+// ReplacesSnapshot reports whether a damaged snapshot is still to be replaced, and nothing has failed that this needs.
+func (c *Coordinator) ReplacesSnapshot() bool {
+	return c.snapshots.Kept().Damaged && c.LastError(Snapshot) == nil && c.LastError(Activate) == nil
+}
+
 // LastSnapshot writes a snapshot if the next life would otherwise fold many decisions one by one, or if a sealed file
 // holds the only copy of some decisions. It is called while the store closes, after the workers have ended. The wait
 // for decisions to become durable ends with ctx. An error is reported as an event and does not fail the close, because

@@ -64,7 +64,7 @@ type State struct {
 	Unsaved    bool        // a sealed file may hold decisions that no snapshot has
 	Rests      bool        // the pause after the last snapshot is not over, see restsFor
 	SaveFrees  bool        // a file lacks room, and the next snapshot gives back room that is set aside for it
-	StaleNames bool        // a snapshot may still hold names that Forget has to remove
+	StaleNames bool        // a snapshot may still hold names that Forget has to remove, or is damaged
 	Streams    int         // live streams, which determine the cost of a snapshot
 	Failed     [kinds]bool // actions that have failed since the last change
 }

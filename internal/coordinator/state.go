@@ -97,7 +97,7 @@ func (kp *keeper) gatherWorkers(s *State, seen uint64) {
 	s.MergeFrees = kp.mu.merging.frees || kp.awaitsMerger || alone && !kp.mu.merging.alone
 	kept := kp.snapshots.Kept()
 	s.Folded -= kept.Folded
-	s.StaleNames = kept.Since < kp.rewrites.Load()
+	s.StaleNames = kept.Since < kp.rewrites.Load() || kept.Damaged
 	s.OlderFile = kept.File
 	s.Behind -= min(s.Behind, kept.Last)
 	// A file that is still being sealed does not count. A snapshot needs the file in which it begins, also if it has all

@@ -12,8 +12,8 @@ const (
 	// StartBytes is the size of a hot file's header and roll frame. Recovery needs both to place the file in the journal.
 	StartBytes = HeaderBytes + rollFrameBytes
 
-	// blockResidue is the CRC32C of any bytes that end with their own CRC32C.
-	blockResidue = 0x48674bc7
+	// BlockResidue is the CRC32C of any bytes that end with their own CRC32C.
+	BlockResidue = 0x48674bc7
 )
 
 // Correction is the original value of a byte that has changed.
@@ -59,7 +59,7 @@ func CorrectStart(b []byte) *Correction {
 // kept only if valid then confirms the rest of the block: above all, that its padding is still zero.
 func CorrectBlock(b []byte, valid func() bool) *Correction {
 	// See ChangedByte for the method.
-	register := crc32.Checksum(b, castagnoli) ^ blockResidue
+	register := crc32.Checksum(b, castagnoli) ^ BlockResidue
 	for off := len(b) - 1; off >= 0 && register != 0; off-- {
 		for range 8 {
 			out := register >> 31

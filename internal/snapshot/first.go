@@ -25,6 +25,9 @@ func First(c *catalog.Catalog, at catalog.Position, store [16]byte) (files []Con
 
 // WriteFirst writes them, and makes their directory.
 func WriteFirst(fsy fsys.FS, files []Content) error {
+	if err := Fits(files[0].Content); err != nil {
+		return err
+	}
 	if err := fsy.Mkdir(Dir); err != nil {
 		return err
 	}

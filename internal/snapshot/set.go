@@ -26,7 +26,7 @@ type Config struct {
 }
 
 // Set is the snapshots that a store keeps, and the room that is set aside for the next ones. It is for one goroutine at
-// a time, but for Kept and Lacks.
+// a time, but for Kept, Lacks and Replace.
 type Set struct {
 	cfg    Config
 	spares spares
@@ -35,8 +35,9 @@ type Set struct {
 
 	mu struct {
 		sync.Mutex
-		files []kept // the newest last; more than are kept where a life ended before it gave one up
-		spare int64  // what is set aside for the next one
+		files   []kept   // the newest last; more than are kept where a life ended before it gave one up
+		spare   int64    // what is set aside for the next one
+		damaged []string // snapshots that are removed after the next one is written
 		Kept
 	}
 }
@@ -54,6 +55,7 @@ type kept struct {
 type Kept struct {
 	Any     bool   // there is one
 	Few     bool   // there are fewer than are kept: the next one gives back most of the room that is set aside for it
+	Damaged bool   // a damaged snapshot waits for the next one to replace it
 	Last    uint64 // the last decision in the newest
 	File    uint64 // the hot file in which the oldest begins, 0 while there are fewer than are kept
 	Newest  uint64 // the hot file in which the newest begins: those before it hold no decision that it lacks
@@ -96,22 +98,25 @@ func (s *Set) Write(ctx context.Context) (wrote string, err error) {
 	if err := s.cfg.Journal.WaitDecided(ctx, at.Seq); err != nil {
 		return "", err
 	}
+	if err := errors.Join(s.makeDir(), s.findSpares()); err != nil {
+		return "", fmt.Errorf("make %s: %w", Dir, err)
+	}
 	serial := uint64(1)
 	s.mu.Lock()
 	if n := len(s.mu.files); n > 0 {
 		serial = s.mu.files[n-1].serial + 1
 	}
+	for slices.Contains(s.mu.damaged, fileName(at.Seq, serial)) {
+		serial++
+	}
 	s.mu.Unlock()
 	k := kept{name: fileName(at.Seq, serial), seq: at.Seq, file: at.File, serial: serial & 0xffff}
-	if err := errors.Join(s.makeDir(), s.findSpares()); err != nil {
-		return "", fmt.Errorf("make %s: %w", Dir, err)
-	}
 	if err := s.dropOld(); err != nil { // what the last life could not: its room is for this one
 		return "", err
 	}
 	b := catalog.EncodeSnapshot(nil, cat, at, s.cfg.Store)
 	k.bytes = int64(len(b))
-	if err := tooLarge(k.bytes); err != nil {
+	if err := Fits(b); err != nil {
 		return "", fmt.Errorf("write %s: %w", k.name, err) // those before it stay, and the journal behind them
 	}
 	spare := s.spares.bySize()[0]
@@ -120,7 +125,33 @@ func (s *Set) Write(ctx context.Context) (wrote string, err error) {
 		return "", fmt.Errorf("write %s: %w", k.name, err)
 	}
 	s.keep(k, cat.Folded())
-	return fmt.Sprintf("%s, %d bytes", k.name, len(b)), s.dropOld()
+	return fmt.Sprintf("%s, %d bytes", k.name, len(b)), errors.Join(s.dropDamaged(), s.dropOld())
+}
+
+// Replace has a damaged snapshot removed as soon as another one has been written.
+func (s *Set) Replace(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.damaged, s.mu.Damaged = append(s.mu.damaged, name), true
+}
+
+// dropDamaged removes the damaged snapshots. It runs before dropOld, so that an older, intact one stays instead.
+func (s *Set) dropDamaged() error {
+	s.mu.Lock()
+	names := slices.Clone(s.mu.damaged)
+	s.mu.Unlock()
+	for _, name := range names {
+		if err := s.cfg.FS.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("remove %s: %w", name, err)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.files = slices.DeleteFunc(s.mu.files, func(k kept) bool { return slices.Contains(names, k.name) })
+	s.mu.damaged = s.mu.damaged[len(names):]
+	s.mu.Damaged = len(s.mu.damaged) > 0
+	s.noteLocked()
+	return nil
 }
 
 // keep adds a snapshot to those that are kept.

@@ -4,13 +4,16 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
+	"math"
 	"slices"
 	"syscall"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys"
+	"github.com/aof2/aof/internal/segment"
 )
 
 // Dir is the directory of the catalog snapshots.
@@ -19,16 +22,30 @@ const Dir = "snapshot"
 // keeps is how many there are: the newest, and one for when it is damaged.
 const keeps = 2
 
-// maxBytes bounds what is read into memory on the word of a file's size, and so what is written: some 15 million
-// streams.
-const maxBytes = 1 << 30
+// maxBytes is the largest snapshot that is written: some 15 million streams. Earlier versions treat a larger one as
+// damaged, and a bucket does not accept it. Tests lower it.
+var maxBytes int64 = 1 << 30
 
-// tooLarge refuses a snapshot that the next life would not read.
-func tooLarge(size int64) error {
-	if size <= maxBytes {
+// Fits returns an error if a snapshot is too large to be written. Every writer of a snapshot file calls it.
+func Fits(snapshot []byte) error {
+	if int64(len(snapshot)) <= maxBytes {
 		return nil
 	}
-	return fmt.Errorf("%d bytes for what is known of streams, files and packs, at most %d can be read again: delete or trim streams", size, maxBytes)
+	return fmt.Errorf("the catalog of streams, files and packs takes %d bytes, and a snapshot holds at most %d: "+
+		"delete or trim streams", len(snapshot), maxBytes)
+}
+
+// checkLarge verifies the checksum of a file above maxBytes in pieces, so that a damaged size cannot exhaust the
+// memory. Backups by earlier versions can have such snapshots.
+func checkLarge(f io.ReaderAt, size int64) error {
+	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	if _, err := io.Copy(sum, io.NewSectionReader(f, 0, size)); err != nil {
+		return err
+	}
+	if sum.Sum32() != segment.BlockResidue || size > math.MaxInt {
+		return fmt.Errorf("%w: wrong checksum", catalog.ErrMalformed)
+	}
+	return nil
 }
 
 // File is a snapshot that verified. Of the newest one its catalog is there as well; of an older one only the
@@ -50,6 +67,13 @@ func fileName(seq, serial uint64) string {
 	return fmt.Sprintf("%s/%016x-%04x", Dir, seq, serial&0xffff)
 }
 
+// serialOf returns the serial in the name of a directory entry, and whether the entry is a snapshot.
+func serialOf(e fsys.Entry) (serial uint64, ok bool) {
+	var seq uint64
+	n, err := fmt.Sscanf(e.Name, "%016x-%04x", &seq, &serial)
+	return serial, err == nil && n == 2 && Dir+"/"+e.Name == fileName(seq, serial) && !e.Dir
+}
+
 // readEach reads the snapshots there are, in the order of their names, and tells found of each and whether it verifies.
 // It tells other of names that are neither those of snapshots nor of spare files. One that goes meanwhile, because a
 // newer one replaces it, is passed over. A snapshot of a newer version is an error. With fresh, they are read past the
@@ -67,8 +91,8 @@ func readEach(fsy fsys.FS, fresh bool, other func(name string), found func(s Fil
 		if isSpare(e.Name) && !e.Dir {
 			continue
 		}
-		var seq, serial uint64
-		if n, err := fmt.Sscanf(e.Name, "%016x-%04x", &seq, &serial); err != nil || n != 2 || name != fileName(seq, serial) || e.Dir {
+		serial, ok := serialOf(e)
+		if !ok {
 			other(name)
 			continue
 		}
@@ -149,8 +173,10 @@ func readFile(fsy fsys.FS, name string, fresh bool) (s File, err error) {
 		return s, fmt.Errorf("size of %s: %w", name, err)
 	}
 	s.bytes = size
-	if err := tooLarge(size); err != nil {
-		return s, fmt.Errorf("%s: %w: %w", name, catalog.ErrMalformed, err)
+	if size > maxBytes {
+		if err := checkLarge(f, size); err != nil {
+			return s, fmt.Errorf("read %s: %w", name, err)
+		}
 	}
 	if fresh {
 		_ = f.DropCache() // what is wrong with the file, reading tells

@@ -7,16 +7,6 @@ import (
 	"github.com/aof2/aof/internal/segment"
 )
 
-// Who writes asks the same function as who reads, so that no store leaves a catalog behind that its next life refuses.
-func TestTheLargestSnapshotCanBeReadAgain(t *testing.T) {
-	if err := tooLarge(maxBytes); err != nil {
-		t.Error(err)
-	}
-	if tooLarge(maxBytes+1) == nil {
-		t.Error("one more byte is written, and not read")
-	}
-}
-
 func TestASealedFileThatIsAnotherIsFound(t *testing.T) {
 	good := catalog.Sealed{DataEnd: 5000, Size: 5000 + 96 + segment.FooterBytes, Checksum: 7, IndexHash: [32]byte{9}, Runs: []catalog.Run{{Ordinal: 2, First: 3, Last: 4, Newest: 5}}}
 	footer := segment.Footer{DataEnd: 5000, IndexOff: 5000, IndexLen: 96, Checksum: 7, IndexHash: [32]byte{9}}

@@ -51,7 +51,7 @@ func (s *spares) bySize() []int {
 	return order
 }
 
-// findSpares looks once in a life which spare files the last one left.
+// findSpares looks once in a life which spare files the last one left, and which snapshots Load has rejected.
 func (s *Set) findSpares() error {
 	if s.found {
 		return nil
@@ -60,9 +60,16 @@ func (s *Set) findSpares() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("look for spare files: %w", err)
 	}
+	s.mu.Lock()
+	loaded := slices.Clone(s.mu.files)
+	s.mu.Unlock()
 	for _, e := range entries {
+		name := Dir + "/" + e.Name
+		if _, ok := serialOf(e); ok && !slices.ContainsFunc(loaded, func(k kept) bool { return k.name == name }) {
+			s.Replace(name)
+		}
 		for i := range s.spares {
-			if Dir+"/"+e.Name == spareName(i) && !e.Dir {
+			if name == spareName(i) && !e.Dir {
 				s.spares[i] = min(e.Size, e.Allocated)
 			}
 		}
