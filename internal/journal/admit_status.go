@@ -1,8 +1,11 @@
 package journal
 
 import (
+	"cmp"
 	"math"
 	"sort"
+
+	"github.com/aof2/aof/internal/admit"
 )
 
 // These methods answer questions about room. They accept no frame, and no append depends on Refuses or Largest.
@@ -24,7 +27,28 @@ func (j *Journal) Refuses() error {
 	if fatal != nil || takes {
 		return fatal
 	}
-	return j.Room.Full()
+	presumed := j.fullAfterKill() // it ends when Room.Full knows, so it is asked first
+	return cmp.Or(j.Room.Full(), presumed)
+}
+
+// fullAfterKill covers the time before Room.Full knows the answer. After a kill the first append needs a new file, so
+// without room for one the journal is full already. Background work may yet free that room. So the attempt to make a
+// file is started here, or a load balancer that believes the answer would never send the append that corrects it.
+func (j *Journal) fullAfterKill() error {
+	var full error
+	if j.killed && j.cfg.Budget != nil && j.Room.Untried() {
+		full = j.Room.WouldBeFull(j.cfg.Budget)
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	state := j.gate.State()
+	if j.mu.stats.Appends > 0 || j.readyLocked() > 1 || state == admit.Full || state == admit.Broken {
+		j.mu.presumedFull = nil
+	} else if full != nil {
+		j.mu.presumedFull = full
+		j.gate.AskFirst()
+	}
+	return j.mu.presumedFull
 }
 
 // Largest is the size of the largest append frame that still fits into the open file, 0 if that is below usualFrame.

@@ -21,6 +21,7 @@ type core struct {
 	lease   Lease         // nil if there is none
 	onDisk  atomic.Uint64 // counts the beginnings and ends of the leader's writes; see Journal.Disk
 	epoch   uint64        // of every frame of this life
+	killed  bool          // the last run did not end cleanly, so the first append needs a new file
 	view    bool          // nothing is locked and nothing may be written: files can change underneath
 	changed mark.Mark     // counts up whenever the coordinator may have something to do
 	durable mark.Mark     // the newest round that is durable
@@ -52,6 +53,7 @@ type core struct {
 		unsealable   bool    // the last seal failed: appends do not wait for the next seal
 		unbound      int     // slots that are opened and whose file the leader has not yet taken from prepared
 		refusedBytes int64   // for Refuses: the last append that found no file; 0 once one fits, or a slot is opened
+		presumedFull error   // for Refuses: see fullAfterKill
 		brake        brake
 		line         line
 		slot         slot

@@ -76,7 +76,9 @@ func TestTheChainIsCheckedAgainstTheFiles(t *testing.T) {
 	}{
 		{"nothing is wrong", func(*testing.T, *memfs.Mem, *Journal) {}, ""},
 		{"a file is gone", func(_ *testing.T, m *memfs.Mem, _ *Journal) { m.DeleteFile(fileName(2)) }, fileName(2) + " is not there"},
-		{"a header does not verify", func(t *testing.T, m *memfs.Mem, _ *Journal) { garble(t, m, 3, 50) }, fileName(3) + " is not there: its header does not verify"},
+		{"a header does not verify", func(t *testing.T, m *memfs.Mem, _ *Journal) {
+			garble(t, m, 3, 50)
+		}, fileName(3) + " is not there: its header does not verify"},
 		{"a roll frame does not verify", func(t *testing.T, m *memfs.Mem, _ *Journal) {
 			garble(t, m, 3, segment.HeaderBytes+20)
 		}, fileName(3) + " does not begin with a frame"},

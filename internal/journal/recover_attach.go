@@ -69,6 +69,7 @@ func (r *Recovery) Attach(files []SealedFile, streams []StreamState) *Journal {
 		}
 	}
 	r.collectRecycled(byID)
+	j.killed = !r.found.Clean
 	r.growFiles()
 	r.repairFiles()
 	r.closeRest()

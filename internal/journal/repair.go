@@ -38,7 +38,7 @@ func (f *File) repair(c *segment.Correction) error {
 }
 
 func repaired(f *File, c *segment.Correction) string {
-	return fmt.Sprintf("byte %d of %s had changed and was repaired; no record is affected. Check the disk", c.Off, f.Name())
+	return fmt.Sprintf("byte %d of %s had changed and was repaired; nothing is lost. Check the disk", c.Off, f.Name())
 }
 
 // repairFiles repairs the bytes that recovery has corrected. It runs last, because a store that is refused or read-only
@@ -53,7 +53,7 @@ func (r *Recovery) repairFiles() {
 			r.Note("%s", repaired(f, fix))
 			continue
 		}
-		r.Note("byte %d of %s has changed; no record is affected. Opening the store for writing repairs it", fix.Off, f.Name())
+		r.Note("byte %d of %s has changed; nothing is lost. Opening the store for writing repairs it", fix.Off, f.Name())
 		d := read.Damage{File: f.Name()}
 		d.Offset, d.Length, d.Problem = fix.Damage()
 		r.j.Directory.unrepaired = append(r.j.Directory.unrepaired, d)
