@@ -34,6 +34,10 @@ type KnownDamage struct {
 	Again  time.Time // when it was last found
 	Spared bool      // nothing is lost: all damaged data has another copy with no known damage
 	Write  bool      // a write failed; no acknowledged record is lost. It is listed for a day
+
+	// Unverified is set instead of Spared if the only other copy is an object that the store has not read
+	// successfully within the last hour. The records may be safe, or the object may be gone or damaged too.
+	Unverified bool
 }
 
 // isSame reports whether k and d are the same damage: to overlapping records of one stream in one file or, if the
@@ -150,7 +154,8 @@ func (s *Store) Damaged() (left []KnownDamage) {
 				places[k.ordinal] = st.Places()
 			}
 		}
-		k.Spared = s.spared(&k.KnownDamage, places[k.ordinal])
+		k.Spared = s.spared(&k.KnownDamage, places[k.ordinal], (*cold.Tier).Verified)
+		k.Unverified = !k.Spared && s.spared(&k.KnownDamage, places[k.ordinal], (*cold.Tier).Sound)
 		left = append(left, k.KnownDamage)
 	}
 	return left
@@ -226,11 +231,14 @@ func (s *Store) doubted(now time.Time) {
 }
 
 // spared reports whether all data damaged by d has another copy with no known damage. places says where the records of
-// d's stream are.
-func (s *Store) spared(d *KnownDamage, places []PlaceInfo) bool {
+// d's stream are. counts says whether the object of a pack is accepted as a copy.
+func (s *Store) spared(d *KnownDamage, places []PlaceInfo, counts func(*cold.Tier, uint64) bool) bool {
+	inBucket := func(pack uint64) bool { return s.cold != nil && counts(s.cold, pack) }
 	if d.First != 0 {
 		met := slices.DeleteFunc(slices.Clone(places), func(p PlaceInfo) bool { return p.Last < d.First || p.First > d.Last })
-		return len(met) > 0 && !slices.ContainsFunc(met, func(p PlaceInfo) bool { return p.Tier == "" })
+		return len(met) > 0 && !slices.ContainsFunc(met, func(p PlaceInfo) bool {
+			return p.Tier == "" || p.Tier == TierCold && !inBucket(p.Pack)
+		})
 	}
 	if path.Dir(d.File) == snapshot.Dir || cold.IsSnapshot(d.File) {
 		return false // the number in its name is not the id of a pack
@@ -246,7 +254,7 @@ func (s *Store) spared(d *KnownDamage, places []PlaceInfo) bool {
 			file = p.File
 		}
 		spared = known && (d.File != warm.Name(id) && !p.Evicted && s.tier.Sound(id) ||
-			!d.isInBucket() && p.Uploaded && s.cold != nil && s.cold.Sound(id))
+			!d.isInBucket() && p.Uploaded && inBucket(id))
 	})
 	f := s.journal.Hot(file)
 	return spared || file != 0 && f != nil && f.State() != read.StateMissing &&

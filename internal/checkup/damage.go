@@ -15,7 +15,7 @@ func weight(d *aof.KnownDamage) int {
 		return 0
 	case d.Write:
 		return 1
-	case d.First == 0:
+	case d.First == 0, d.Unverified:
 		return 2
 	}
 	return 3
@@ -57,6 +57,10 @@ func ofDamage(d *aof.KnownDamage) *wire.Finding {
 	case d.Spared:
 		f.Urgent, f.What = false, f.What+". No record is lost: all have another copy."
 		f.Do = "Look at the system log for errors of the disk. `aof verify` reads everything, and ends this message if all is whole again."
+	case d.Unverified:
+		f.What += ". The only other copy is in the bucket, and has not been verified."
+		f.Do = "Make sure that the bucket is reachable and mounted. `aof verify` names the streams, and " +
+			"`aof hydrate STREAM` repairs them from the bucket. If that fails, use `aof mend BACKUP`."
 	default:
 		if d.First != 0 {
 			f.What += fmt.Sprintf(": %s of %q cannot be read", records(d.First, d.Last), d.Stream)

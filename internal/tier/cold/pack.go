@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/seekable"
@@ -22,8 +23,9 @@ type Pack struct {
 	copy          *packs.Copy
 	whole         *Part
 
-	quiet  atomic.Int64 // running reads whose fetches are not counted
-	stored stored       // under the mutex of the tier's spans
+	readAt atomic.Pointer[time.Time] // when the bucket last supplied a frame; nil after a failed read
+	quiet  atomic.Int64              // running reads whose fetches are not counted
+	stored stored                    // under the mutex of the tier's spans
 }
 
 func newPack(t *Tier, k Known) *Pack {
@@ -38,6 +40,20 @@ func newPack(t *Tier, k Known) *Pack {
 func (p *Pack) Quietly() (end func()) {
 	p.quiet.Add(1)
 	return func() { p.quiet.Add(-1) }
+}
+
+// verifiedFor is how long a read shows that the bucket has an object.
+const verifiedFor = time.Hour
+
+// Verified reports whether frames of a pack's object were read recently, all of them matched their checksums, and no
+// read has failed since. Sound only says that no damage is known.
+func (t *Tier) Verified(id uint64) bool {
+	p, err := t.Pack(id)
+	if err != nil || !t.Sound(id) || t.Health().Down {
+		return false
+	}
+	at := p.readAt.Load()
+	return at != nil && time.Since(*at) < verifiedFor
 }
 
 // Name is the key of the pack's object.
@@ -145,6 +161,9 @@ func (s source) Size(context.Context) (int64, error) { return s.known.Size, nil 
 
 func (s source) ReadStored(ctx context.Context, b []byte, off int64) error {
 	size, err := s.tier.spans.readEnd(ctx, s.Pack, b, off)
+	if err != nil && ctx.Err() == nil {
+		s.readAt.Store(nil)
+	}
 	if err == nil && size != s.known.Size {
 		return s.copy.WrongSize(size)
 	}
@@ -152,7 +171,13 @@ func (s source) ReadStored(ctx context.Context, b []byte, off int64) error {
 }
 
 func (s source) ReadFrame(ctx context.Context, b []byte, t *seekable.Table, f seekable.Frame, last int) error {
-	return s.tier.spans.readFrame(ctx, s.Part, b, t, f, last)
+	err := s.tier.spans.readFrame(ctx, s.Part, b, t, f, last)
+	if now := time.Now(); err == nil {
+		s.readAt.Store(&now)
+	} else if ctx.Err() == nil {
+		s.readAt.Store(nil)
+	}
+	return err
 }
 
 // Suspect drops the range from memory and returns true: a bit may have flipped in transit.
