@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/segment"
+	"github.com/aof2/aof/internal/snapshot"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
 )
@@ -42,7 +44,7 @@ type MendReport struct {
 // backup, Mend only finds out which records are missing. Missing lists them afterwards.
 //
 // The options are those of the verification: with Cold, it finds damaged objects too. The error is ErrInvalid if the
-// backup is of another store.
+// backup is of another store, and ErrReadOnly if the store still accepts no appends. A damaged snapshot is replaced.
 //
 // A single changed byte in a pack or its object is undone. One with more damage counts as lost if it has no other copy.
 // An object that is gone may have been moved, so a backup replaces it only if it has all its records; otherwise Damaged
@@ -96,7 +98,7 @@ func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendR
 			}
 		}
 	})
-	return report, err
+	return report, cmp.Or(err, s.refusal(s.journal.Err()))
 }
 
 // mendFiles replaces the damaged files of which the backup has an intact copy.
@@ -114,6 +116,9 @@ func (s *Store) mendFiles(ctx context.Context, found []Damage, backup *View, rep
 		looked[d.File] = true
 		if path.Dir(d.File) == journal.Dir {
 			s.coordinator.Harmed(idIn(d.File)) // it goes if others have all that it has
+		}
+		if path.Dir(d.File) == snapshot.Dir {
+			s.coordinator.ReplaceSnapshot(d.File)
 		}
 		if backup == nil {
 			report.Damaged = append(report.Damaged, d.File)
@@ -372,7 +377,7 @@ func (s *Store) cutMended(ctx context.Context, from coordinator.Source, objects 
 		n := acted.At()
 		cutting, left := s.coordinator.Uncut(s.journal.OpenID() - 1)
 		cutting = cutting && !s.opts.HotOnly
-		if !cutting && !s.coordinator.Looks() && !s.coordinator.RecyclesHarmed() {
+		if !cutting && !s.coordinator.Looks() && !s.coordinator.RecyclesHarmed() && !s.coordinator.ReplacesSnapshot() {
 			return nil
 		}
 		if err := s.coordinator.LastError(coordinator.Cut); cutting && err != nil {

@@ -19,6 +19,9 @@ func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []st
 		return 0, err
 	} else if a.open != nil {
 		a.noteUnused()
+		if err := a.open.Writable(); errors.Is(err, aof.ErrReadOnly) {
+			return 0, err // failed writes may have caused this, and the files do not show those
+		}
 	}
 	err = a.withRecords(ctx, func(v *aof.View) error {
 		if why := v.Recovery().ReadOnly; why != nil {

@@ -14,11 +14,12 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aoftest"
-	"github.com/aof2/aof/internal/segment"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
 	"github.com/aof2/aof/test/kit/testsize"
 )
+
+const footerBytes = 256
 
 // startOffsets has a byte of each field of a journal file's header and roll frame.
 var startOffsets = []int64{
@@ -36,8 +37,8 @@ func metadataOffsets(name string, content []byte) []int64 {
 		return []int64{0, 8, 12, 36, 60, 80, 3000, 4095, 4096, 4104, 4108, 4132, 4156, 4176, 7000, 8191}
 	case path.Dir(name) != "journal":
 		return []int64{0, min(8, size-1), size / 2, size - 1}
-	case bytes.HasPrefix(content[size-segment.FooterBytes:], []byte("AOF2FTR")):
-		return append([]int64{size - segment.FooterBytes - 10, size - segment.FooterBytes + 8, size - 1}, startOffsets...)
+	case bytes.HasPrefix(content[size-footerBytes:], []byte("AOF2FTR")):
+		return append([]int64{size - footerBytes - 10, size - footerBytes + 8, size - 1}, startOffsets...)
 	}
 	return startOffsets
 }
@@ -264,5 +265,40 @@ func TestAFileOnItsOwnIsReadDespiteOneChangedByte(t *testing.T) {
 			t.Errorf("byte %d: %d records, damage %+v, %v", off, records, damage, err)
 		}
 		kit.Expect(t, "close", v.Close(), nil)
+	}
+}
+
+func TestMendFailsWhileTheStoreIsReadOnly(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, name := sixRecords(t)
+		backup := d.Copy().Inspect(nil)
+		d.ExpectDamage()
+		d.Write(name, make([]byte, 512), 0)
+		s := d.Open(kit.HotOnly())
+		for _, from := range []*aof.View{backup, nil} {
+			_, err := s.Mend(kit.Ctx, from, aof.VerifyOptions{})
+			kit.Expect(t, "mend", err, aof.ErrReadOnly)
+		}
+	})
+}
+
+// The disk is verified when the test ends.
+func TestMendReplacesADamagedSnapshot(t *testing.T) {
+	t.Parallel()
+	for _, restart := range []bool{false, true} {
+		kit.Run(t, fmt.Sprint("restart ", restart), func(t *testing.T) {
+			d, s, st := kit.Active(t, kit.HotOnly())
+			kit.Fill(t, st, 3, 100)
+			kit.Expect(t, "seal", s.Seal(kit.Ctx), nil)
+			s, _ = kit.Reopen(t, d, s, kit.HotOnly())
+			d.FlipBit(s.Recovery().Snapshot, 800)
+			if restart {
+				s, _ = kit.Reopen(t, d, s, kit.HotOnly())
+			}
+			if rep, err := s.Mend(kit.Ctx, nil, aof.VerifyOptions{}); err != nil || len(rep.Damaged) > 0 {
+				t.Errorf("mend: %+v, %v", rep, err)
+			}
+		})
 	}
 }
