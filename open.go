@@ -19,8 +19,8 @@ import (
 // Open opens the store in dir, and creates directory and store if they do not exist, unless
 // Options.MustExist is set. It holds the directory's lock until the store is closed.
 //
-// Opening reads the end of the journal, not its history, and writes to no hot file; the first
-// append does that. Damaged records do not prevent it: see Recovery.
+// Opening reads the end of the journal, not its history, and writes to a hot file only to repair
+// one changed byte at its start. Damaged records do not prevent it: see Recovery.
 //
 // With a Lease, Open returns when it is this machine's turn, and holds the lock while it waits: see [Turn].
 //

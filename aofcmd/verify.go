@@ -159,7 +159,7 @@ func (r *verifyReport) advise(packs []aof.PackInfo) {
 // wayFor is how damage is mended from what the store has itself, "" if it cannot be.
 func (r *verifyReport) wayFor(d wire.Damage, packs []aof.PackInfo) string {
 	if strings.HasPrefix(d.File, "snapshot/") {
-		return "the store does not use a damaged file in snapshot/: remove it"
+		return "the store does not use a damaged file in snapshot/, and replaces it after the next restart and append"
 	}
 	isDamaged := func(file string) bool {
 		return slices.ContainsFunc(r.Damage, func(d wire.Damage) bool { return d.File == file })
