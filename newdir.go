@@ -73,5 +73,6 @@ func (d *newDir) leave() error {
 var foreign = []string{
 	"lost+found", "aof.toml", "tokens.toml", "tokens.toml.lock", "tokens.toml.tmp", "first.token",
 	"first.token.lock", "first.token.tmp", "history.json.gz", "history.json.gz.lock", "history.json.gz.tmp",
-	"pair.txt", "pair.txt.lock", "pair.txt.tmp",
+	"pair.txt", "pair.txt.lock", "pair.txt.tmp", "unchecked.txt", "unchecked.txt.lock", "unchecked.txt.tmp",
+	"aof.sock",
 }

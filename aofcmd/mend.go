@@ -25,14 +25,16 @@ With BACKUP, the directory of a backup, verify the store, and replace each damag
 copy there. Files that are complete never change, so every backup made since has the same
 bytes; a copy that is damaged itself is not taken. Where the backup is older than that, missing
 records are taken from it one by one. The backup stays as it is. With --tier all, damaged
-objects are mended too. mend waits until the bucket has what was mended. Packs and objects that
-are gone count as lost: if they were moved, or the bucket keeps versions, put them back first.
+objects are mended too. mend waits until the bucket has what was mended. An object that is
+gone is replaced only if the backup has all its records, because it may just not be mounted.
+If it is lost, use --give-up, and then mend from the backup again.
 
 With --give-up, say that nobody looks any more for what is still missing. From then on it is no
 damage for verify, restore, the page of a server and its alerts, and the damaged files may go.
 Reading these records is an error, unless a backup mends them after all. On a terminal, mend
 lists them and asks first; --yes is the answer for those who know. It waits until the bucket
-knows what was given up.
+knows what was given up. Packs and objects that are gone count as lost: if they were moved, or
+the bucket keeps versions, put them back first.
 
 Both first undo a single changed byte in a pack, with --tier all also in an object, and rebuild
 the seek table of a pack on the disk. Such records are listed as missing until then. A pack
@@ -267,7 +269,8 @@ func (a *app) mended(ctx context.Context, s *aof.Store, rep *aof.MendReport) err
 	case len(rep.Damaged) > 0:
 		return &failure{
 			code: exitDamage, what: plural(len(rep.Damaged), "file or object is still damaged", "files or objects are still damaged"),
-			do: "`aof verify --tier all` says what to do. If the disk or the bucket failed, run the same command again",
+			do: "`aof verify --tier all` says what to do. If the disk or the bucket failed, run the same command again. " +
+				"If an object is gone, mount its disk or put it back; if it is lost, run `aof mend --give-up` first",
 		}
 	}
 	return nil

@@ -26,6 +26,7 @@ import (
 
 func (a *app) restoreCommand() *cobra.Command {
 	var from string
+	var force, ifNeeded bool
 	o := &aof.RestoreOptions{}
 	cmd := &cobra.Command{
 		Use:   "restore --from URL",
@@ -38,6 +39,12 @@ the tokens of a server are not in the bucket: put aof.toml and tokens.toml back 
 From then on the bucket belongs to the new store, and a program that still uses the old
 one stops uploading. So while a program is running, use --dry-run, which says what would
 be restored and changes nothing, or restore from a copy of the whole bucket.
+
+The leader of a pair is protected. If the bucket has a lease, restore waits until it has run
+out, and exits with 4 if it is renewed meanwhile; --dry-run says so. --force does not wait.
+
+--if-needed is for an init container. It does nothing if the store exists, or if the bucket
+is empty or has a lease, and it fails if the bucket is unreachable.
 
 URL is file:///directory or s3://bucket/prefix. If objects are missing from the bucket,
 nothing is restored, unless you ask for the rest with --incomplete, which names the records
@@ -56,12 +63,20 @@ newest catalog snapshot is:
    "newest":"TIME"}],
    "missing":[{"key":"packs/...","want":4096,"has":-1}],
    "lacks":[{"stream":"s","id":1,"first":4,"last":5,"file":"journal/...","given_up":false}],
-   "from_tail":2,"unknown":0,"unknown_bytes":0}`,
+   "from_tail":2,"unknown":0,"unknown_bytes":0}
+A dry run adds "leader":"logs-1" and "lease_renewed":true if that applies, and --if-needed
+adds "skipped":"WHY" if it did nothing.`,
 		Example: "  aof restore --from s3://backups/orders --dir ./orders\n  aof restore --from s3://backups/orders --dry-run\n  aof restore --from file:///mnt/bucket --dir ./orders --json",
 		Args:    arguments(0, 0, "no argument"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if from == "" {
 				return usagef("for example: aof restore --from s3://bucket/prefix", "aof restore wants --from URL")
+			}
+			if force && ifNeeded {
+				return usagef("leave out one of them", "--force overrides a lease, and --if-needed leaves it alone")
+			}
+			if o.RespectLease = !force; ifNeeded && location.Check(from) == nil {
+				return restoreIfNeeded(cmd.Context(), a, from, o)
 			}
 			return a.restore(cmd.Context(), from, o)
 		},
@@ -69,6 +84,8 @@ newest catalog snapshot is:
 	cmd.Flags().StringVar(&from, "from", "", "the bucket: file:///directory or s3://bucket/prefix")
 	cmd.Flags().BoolVar(&o.Incomplete, "incomplete", false, "restore the rest if objects are missing, or use the snapshot before the newest")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only say what would be restored")
+	cmd.Flags().BoolVar(&force, "force", false, "take the bucket at once, even from a leader that renews its lease")
+	cmd.Flags().BoolVar(&ifNeeded, "if-needed", false, "do nothing if the store exists, or the bucket is empty or leased")
 	return a.jsonFlag(cmd)
 }
 
@@ -88,6 +105,10 @@ type restoreReport struct {
 	Lacks        []lackedRecords  `json:"lacks"`
 	Unknown      int              `json:"unknown"`
 	UnknownBytes int64            `json:"unknown_bytes"`
+	Leader       string           `json:"leader,omitempty"`
+	LeaseRenewed bool             `json:"lease_renewed,omitempty"`
+	Skipped      string           `json:"skipped,omitempty"`
+	lease        time.Duration
 }
 
 type restoredStream struct {
@@ -166,6 +187,7 @@ func (a *app) restore(ctx context.Context, from string, o *aof.RestoreOptions) e
 	if err != nil {
 		return notOpened(err)
 	}
+	noteLease(ctx, a.note, bucket, o)
 	r, err := aof.Restore(ctx, a.dir, bucket, o)
 	if err = a.afterwards(err == nil, errors.Join(err, bucket.Close())); err != nil {
 		return restoreFailure(err)
@@ -173,7 +195,7 @@ func (a *app) restore(ctx context.Context, from string, o *aof.RestoreOptions) e
 	report := restoreReport{
 		Store: r.Store, Decisions: r.Decisions, Lost: r.Lost, Epoch: r.Epoch, Packs: r.Packs, Bytes: r.Bytes,
 		Streams: []restoredStream{}, Missing: []missingObject{}, Unknown: r.Unknown, UnknownBytes: r.UnknownBytes,
-		FromTail: r.FromTail,
+		FromTail: r.FromTail, Leader: r.Leader, LeaseRenewed: r.LeaseRenewed, lease: r.Lease,
 	}
 	if !o.DryRun {
 		report.lacking = lackingFiles(a.dir)
@@ -263,6 +285,7 @@ func (r restoreReport) text(a *app, w io.Writer) {
 	} else {
 		fmt.Fprintf(w, "restored into %s: %s\n%s\n%s", r.Dir, what, r.settings, r.lacking)
 	}
+	r.leaseText(w)
 	if r.Lost > 0 {
 		fmt.Fprintf(w, "the newest snapshot is lost: each stream is as it was before the last %s\n", plural(r.Lost, "decision"))
 	}
@@ -309,6 +332,8 @@ func restoreFailure(err error) error {
 	switch {
 	case errors.As(err, &missing):
 		return &failure{code: exitDamage, what: missingText(missing.Objects), do: "put them back from a copy of the bucket, or restore the rest with --incomplete", err: err}
+	case errors.Is(err, aof.ErrFenced):
+		return advise(exitUnavailable, "another machine is using the bucket, and keeps it; "+joinInstead)
 	case errors.Is(err, aof.ErrNotFound):
 		return advise(exitNotFound, wholeName)
 	case errors.Is(err, aof.ErrInvalid):

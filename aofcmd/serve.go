@@ -28,7 +28,11 @@ import (
 )
 
 const serveLong = `Serve the store over HTTP until Ctrl-C or SIGTERM ends it: then requests on their way come to
-their end, and the store is closed. The exit code is 0 if nothing was lost.
+their end, the upload backlog goes to the bucket, and the store is closed. The exit code is 0 if
+nothing was lost; the log says how many records remain only on the disk, if any.
+
+With an empty directory and no lease, it first checks the bucket for up to five seconds. If that
+holds a log, it exits with 4: run aof restore. Without a response it starts, and keeps checking.
 
 It listens on 127.0.0.1:4637, and on the socket aof.sock in the store's directory, which only the
 owner of the directory can use. Every other request needs a token, also from this machine:
@@ -112,8 +116,11 @@ func (a *app) serve(ctx context.Context) error {
 		return servePair(ctx, a, s, o)
 	}
 	err = a.withStore(ctx, true, func(store *aof.Store) error {
-		served = true
-		return s.Serve(ctx, store, func() error { return a.announce(s, o) })
+		guard := volumeGuard{store: store, dir: a.dir, url: settings.WithoutSecrets(e.Given.Bucket), log: log}
+		return guard.run(ctx, func(ctx context.Context) error {
+			served = true
+			return s.Serve(ctx, store, func() error { return a.announce(s, o) })
+		})
 	})
 	if !served {
 		err = errors.Join(err, s.Close())

@@ -36,7 +36,7 @@ the bucket is not mounted or that the name is wrong. If the previous bucket is l
 be abandoned, or was taken by a restore, use --new-bucket: everything is uploaded again to
 the empty one. Records that are only in the previous bucket have to be brought back to the
 disk first, with aof hydrate. A running program that was given the empty bucket takes it
-with --adopt.
+with --adopt, which refuses while records on the disk are damaged.
 
 If a copy of this store was used with the same bucket, or a store was restored from it, the
 bucket is theirs. --adopt takes it back, if it has the objects that this directory needs; the

@@ -35,7 +35,6 @@ func (s *State) notUploading() *wire.Finding {
 	case isGone(err):
 		f.What = "The bucket is not there: nothing is uploaded."
 		f.Do = "Perhaps it is not mounted, was renamed or was emptied. Once it is back as it was, the store goes on by itself. " +
-			"If it was mounted after the server started, restart the server. " +
 			"If another disk or directory is to stay in its place, restart the server, and then run `aof upload --adopt`."
 		f.Runbook = "The bucket is lost or has a new owner"
 	case advice != "":
@@ -50,11 +49,14 @@ func (s *State) notUploading() *wire.Finding {
 		f.Do = "Run `aof probe` with the URL of the bucket: it says what the bucket refuses, and what to allow."
 	}
 	if strings.Contains(err.Error(), "the bucket has no head") {
-		f.Do = "If the bucket is a directory, check first that its disk is mounted. " +
-			"Restart the server after mounting it. " + f.Do
+		f.Do = "If the bucket is a directory, check first that its disk is mounted: " +
+			"uploads continue once it is. " + f.Do
 	}
 	return f
 }
+
+// UncheckedFile is in the directory of a store that a server created while its bucket did not answer.
+const UncheckedFile = "unchecked.txt"
 
 // refusesPuts reports whether the bucket has answered a put, and not taken it.
 func refusesPuts(err error) bool {
