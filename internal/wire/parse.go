@@ -2,10 +2,12 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -168,11 +170,23 @@ func decodeTime(dec *json.Decoder) (time.Time, error) {
 	return t, nil
 }
 
-// parseTime reads RFC 3339, also with a year that has more than four digits or is below 0: callers may give any.
+// looseTime matches the variants of RFC 3339 that databases and strftime write: a space for T, and +0000 or +00.
+var looseTime = regexp.MustCompile(`^([-+\d]+)[Tt ]([\d:.,]+) ?(?:[Zz]|UTC|([-+]\d\d)(?::?(\d\d))?)$`)
+
+// parseTime reads RFC 3339 and the variants in looseTime, also with a year that has more than four digits or is below
+// 0: callers may give any. A time without a zone is refused, because the zone of its writer is not known.
 func parseTime(text string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339Nano, text)
-	if err == nil || text == "" {
+	if err == nil {
+		return t, nil
+	}
+	m := looseTime.FindStringSubmatch(text)
+	if m == nil {
 		return t, err
+	}
+	text = m[1] + "T" + m[2] + cmp.Or(m[3], "Z")
+	if m[3] != "" {
+		text += ":" + cmp.Or(m[4], "00")
 	}
 	digits, rest, _ := strings.Cut(text[1:], "-")
 	year, wrong := strconv.Atoi(text[:1] + digits)
