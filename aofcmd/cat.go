@@ -58,10 +58,11 @@ that were accepted between the two times, whatever the clock did. --until includ
 that ends cat. Times are those of the store's clock, to the millisecond. TIME is one of
   '2026-12-15 10:00'  also with seconds, or with a time zone: +01:00, UTC, Europe/Berlin
   10:00, 9pm          the last time it was that
-  2026-12-15          the beginning of that day; so are today and yesterday
+  2026-12-15          the beginning of that day; so are today, yesterday, friday and '15 Dec'
   'yesterday 10:00'   a time on one of these days
-  90m, 36h, 1d12h     so long ago; also '2 hours ago'
+  90m, 36h, 1d12h     so long ago; also 2w, '2 hours ago' and 'last hour'
   2026-12-15T10:00:00.25+01:00
+--since also takes a span, as the web UI does: 'yesterday 18:00 to 22:00' sets --before too.
 Where the clocks were put back over a time, --since takes the first of the two, and --until
 the second. A note says so, as it does for 10:00 if that is yesterday's.
 
@@ -140,6 +141,7 @@ func (a *app) catCommand() *cobra.Command {
 		format: oneOf{value: "raw", choices: []string{"raw", "json"}}, stream: streamNumber{number{least: 1}},
 		until: moment{meant: human.Last}, before: moment{meant: human.Last},
 	}
+	o.since.ends = &o.before
 	cmd := &cobra.Command{
 		Use:     "cat STREAM...",
 		Short:   "Print the records of streams; with -f, follow them",

@@ -20,6 +20,8 @@ type moment struct {
 	after time.Time // a time of day is the first one behind this, if the last one is not
 	at    time.Time // once settled
 	set   bool
+
+	ends *moment // gets the end if the value is a span; nil if a span is refused
 }
 
 func (m *moment) String() string { return m.text }
@@ -30,6 +32,15 @@ func (m *moment) Type() string { return "TIME" }
 // Set parses a value from the command line.
 func (m *moment) Set(s string) error {
 	typed, ok := human.ParseTime(s)
+	if start, end, isSpan := human.ParseSpan(s); isSpan && m.ends != nil {
+		if end != nil {
+			m.ends.text, m.ends.typed, m.ends.set = s, *end, true
+		}
+		if start == nil {
+			return nil
+		}
+		typed, ok = *start, true
+	}
 	if !ok {
 		return errors.New("wants a time such as '2026-12-15 10:00', 10:00, yesterday, 2026-12-15T10:00:00+01:00, or how long ago, such as 90m, 36h or 7d")
 	}
@@ -47,7 +58,8 @@ func (m *moment) settle(now time.Time) (how string, err error) {
 	if why != "" && m.typed.NeedsZone() {
 		return "", usagef("write the time zone behind the time, such as '2026-12-15 10:00 +01:00' or '10:00 Europe/Berlin'", "%s depends on the time zone, and that of this machine is not known: %s", quoteTime(m.text), why)
 	}
-	if m.at, how = m.typed.At(now, here, m.meant); m.typed.IsClock() && m.at.Before(m.after) {
+	m.at, how = m.typed.At(now, here, m.meant)
+	if m.typed.IsClock() && (m.at.Before(m.after) || m.typed.EndsSpan) {
 		m.at, how = m.typed.At(m.after, here, human.Next)
 	}
 	return how, nil
@@ -70,7 +82,7 @@ func (a *app) settleTimes(flags *pflag.FlagSet) (err error) {
 	now, since := time.Now(), time.Time{}
 	settle := func(f *pflag.Flag) {
 		m, is := f.Value.(*moment)
-		if !is {
+		if !is || !m.set {
 			return
 		}
 		m.after = since
@@ -93,7 +105,7 @@ func (a *app) settleTimes(flags *pflag.FlagSet) (err error) {
 			since = m.at
 		}
 	}
-	flags.Visit(func(f *pflag.Flag) {
+	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Name != begin {
 			settle(f)
 		}

@@ -196,7 +196,7 @@ func parseExpiry(note noter, text string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	if after, is := human.ParseAge(text); is {
+	if after, is := m.typed.Length(); is {
 		m.at = now.Add(after)
 	}
 	if !m.at.After(now) {

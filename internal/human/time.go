@@ -1,7 +1,11 @@
 package human
 
 import (
+	"cmp"
 	"fmt"
+	"math"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -14,9 +18,13 @@ type Time struct {
 	isAgo bool
 
 	text  string
-	day   string         // a date, "today" or "yesterday"; "" is the day that fits
+	day   day
 	clock time.Time      // the time of day, on no day; zero is the beginning of the day
 	zone  *time.Location // nil is that of the machine
+
+	// EndsSpan marks the end of a span that has a start. A day then includes all of it, and a time of day is the first
+	// one after the start.
+	EndsSpan bool
 }
 
 // Meant says which moment is meant where more than one fits.
@@ -31,11 +39,12 @@ const (
 
 // ParseTime reads a time. It needs neither the present time nor the time zone: see Time.At.
 func ParseTime(s string) (t Time, ok bool) {
-	t.text = s
-	if t.ago, t.isAgo = ParseAge(s); t.isAgo {
-		return t, true
+	s = strings.Join(strings.Fields(s), " ")
+	if t.text = s; s == "" {
+		return t, false
 	}
-	if t.ago, t.isAgo = parseAgo(s); t.isAgo {
+	if ago, ok := parseAgo(s); ok {
+		t.ago, t.isAgo = ago, true
 		return t, true
 	}
 	if strings.EqualFold(s, "now") {
@@ -46,14 +55,8 @@ func ParseTime(s string) (t Time, ok bool) {
 			return t, true
 		}
 	}
-	if day := len(time.DateOnly); len(s) > day && s[day] == 'T' {
-		s = s[:day] + " " + s[day+1:]
-	}
-	words := strings.Split(s, " ")
-	day := strings.ToLower(words[0])
-	if _, err := time.Parse(time.DateOnly, day); err == nil || day == "today" || day == "yesterday" {
-		t.day, words = day, words[1:]
-	}
+	words := strings.Split(dateThenT.ReplaceAllString(lastNight(s), "$1 $2"), " ")
+	t.day, words = cutDay(words)
 	if clock, rest, isClock := cutHalfDay(words); isClock {
 		t.clock, words = clock, rest
 	} else if len(words) > 0 {
@@ -63,7 +66,7 @@ func ParseTime(s string) (t Time, ok bool) {
 			if words = words[1:]; zone != "" {
 				words = append([]string{zone}, words...)
 			}
-		} else if t.day == "" {
+		} else if t.day == (day{}) {
 			return t, false
 		}
 	}
@@ -96,33 +99,39 @@ func cutHalfDay(words []string) (clock time.Time, rest []string, ok bool) {
 	return time.Time{}, words, false
 }
 
-// agoUnits are the words for units, in the singular, and their letters in an age.
-var agoUnits = map[string]string{"second": "s", "sec": "s", "minute": "m", "min": "m", "hour": "h", "day": "d"}
+// agoUnits are the words for units, in the singular.
+var agoUnits = map[string]time.Duration{
+	"s": time.Second, "sec": time.Second, "second": time.Second, "m": time.Minute, "min": time.Minute,
+	"minute": time.Minute, "h": time.Hour, "hour": time.Hour, "d": 24 * time.Hour, "day": 24 * time.Hour,
+	"w": 7 * 24 * time.Hour, "week": 7 * 24 * time.Hour,
+}
 
-// parseAgo reads "2 hours ago", "an hour ago" and "90m ago".
+var (
+	spelledAge = regexp.MustCompile(`^(?:(?:last |past )?(\d+(?:\.\d+)?) ?|last |past |an? )([a-z]|[a-z]{3,}?)s?$`)
+	inThePast  = regexp.MustCompile(`(?i)^(?:last|past) | ago$`)
+	dateThenT  = regexp.MustCompile(`^([\d-]+)[Tt](\d)`)
+)
+
+// parseAgo reads "2 hours", "1.5d", "an hour", "last week" and "90m", each also with "ago".
 func parseAgo(s string) (time.Duration, bool) {
-	text, found := strings.CutSuffix(strings.ToLower(s), " ago")
-	if !found {
+	s = strings.TrimSuffix(strings.ToLower(s), " ago")
+	if age, ok := ParseAge(s); ok {
+		return age, true
+	}
+	m := spelledAge.FindStringSubmatch(s)
+	if m == nil || strings.HasSuffix(s, " ms") {
 		return 0, false
 	}
-	count, word, spelt := strings.Cut(text, " ")
-	if !spelt {
-		return ParseAge(text)
-	}
-	if count == "a" || count == "an" {
-		count = "1"
-	}
-	unit, known := agoUnits[strings.TrimSuffix(word, "s")]
-	if !known || strings.Trim(count, "0123456789.") != "" {
-		return 0, false
-	}
-	return ParseAge(count + unit)
+	count, err := strconv.ParseFloat(cmp.Or(m[1], "1"), 64)
+	unit, known := agoUnits[m[2]]
+	age := math.Round(count * float64(unit))
+	return time.Duration(age), err == nil && known && age < math.MaxInt64
 }
 
 // parseZone reads an offset or the name of a time zone, and is nil for what is none.
 func parseZone(s string) *time.Location {
 	for _, layout := range []string{"Z07:00", "Z0700", "Z07"} {
-		if t, err := time.Parse(layout, s); err == nil {
+		if t, err := time.Parse(layout, strings.ToUpper(s)); err == nil {
 			_, offset := t.Zone()
 			return time.FixedZone("", offset)
 		}
@@ -137,12 +146,17 @@ func parseZone(s string) *time.Location {
 	return zone
 }
 
+// Length returns the duration if the time is only that, such as "2 weeks", and does not say that it is in the past.
+func (t *Time) Length() (time.Duration, bool) {
+	return t.ago, t.isAgo && !inThePast.MatchString(t.text)
+}
+
 // IsClock reports whether the time is a time of day on no named day.
-func (t *Time) IsClock() bool { return t.day == "" && !t.clock.IsZero() }
+func (t *Time) IsClock() bool { return t.day == (day{}) && !t.clock.IsZero() }
 
 // NeedsZone reports whether the time is one of the clocks of the machine, which mean nothing where its time zone is not known.
 func (t *Time) NeedsZone() bool {
-	return !t.isAgo && t.at.IsZero() && t.zone == nil && (t.day != "" || !t.clock.IsZero())
+	return !t.isAgo && t.at.IsZero() && t.zone == nil && (t.day != (day{}) || !t.clock.IsZero())
 }
 
 // At returns the moment; here is the time zone of the machine. how says how the text was understood, if that may surprise.
@@ -157,19 +171,14 @@ func (t *Time) At(now time.Time, here *time.Location, meant Meant) (at time.Time
 	}
 	now = now.In(here)
 	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
-	switch t.day {
-	case "":
+	if t.day == (day{}) {
 		return t.nearest(today, now, here, meant)
-	case "today":
-		return t.on(today, here, meant)
-	case "yesterday":
-		return t.on(today.AddDate(0, 0, -1), here, meant)
 	}
-	day, err := time.Parse(time.DateOnly, t.day)
-	if err != nil {
-		panic(err) // ParseTime has read it
+	date := t.day.date(today, meant)
+	if t.EndsSpan && t.clock.IsZero() {
+		date = date.AddDate(0, 0, 1)
 	}
-	return t.on(day, here, meant)
+	return t.on(date, here, meant)
 }
 
 // nearest is the time of day on the day that fits.
