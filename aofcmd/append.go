@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/logfile"
 	"github.com/aof2/aof/internal/records"
 	"github.com/aof2/aof/internal/wire"
 )
@@ -35,8 +36,11 @@ cat --length-prefixed prints can be appended unchanged:
 Input that ends inside a length or a record is damaged: everything before that record is
 appended, stderr says how many bytes are missing, and the exit code is 1.
 
-With --event-time, the time that a record begins with becomes its event time. In a line of
-JSON it is that of a field such as "time". cat --event-time selects by these.
+With --event-time, the timestamp of a line becomes its event time, by which cat --event-time
+selects. It reads ISO 8601, syslog, journald JSON, Apache, nginx, HAProxy, Redis, klog, MongoDB,
+Rails and JSON fields such as "time", also with colour codes or from docker compose logs. A
+timestamp without a zone is in the zone of TZ. One without a year needs --year, the year in
+which the input begins. The report counts the records that got no event time.
 
 With --type and --header, each record gets this type and these headers. cat --format json
 prints them, and cat --type selects by the type.
@@ -66,11 +70,13 @@ ended by a signal, with exit code 0. It goes on where it was when the file is ro
 when append, the server or the machine is started again. What keeps it from going on is told
 on stderr, and tried again. How far it is stands in .NAME.aof beside the log, or in the file
 that --state names. Without that it begins with the whole file. Event times are read as with
---event-time. Where there is no /var/log/syslog, as on Debian 12, docs/collecting.md has a
-script that sends the systemd journal.
+--event-time, but a timestamp without a year counts if it is within the last 30 days. Where
+there is no /var/log/syslog, as on Debian 12, docs/collecting.md has a script that sends the
+systemd journal.
 
 With --json, first and last are 0 if nothing was appended, next is the stream's next
-record, and expected is present if that should have been another one:
+record, and expected is present if that should have been another one. With --event-time,
+"without_event_time":N is added if N records got none:
   {"stream":"s","first":1,"last":2,"records":2,"bytes":6,"next":3,"seconds":0.01}
   {"stream":"s","first":0,"last":0,"records":0,"bytes":0,"next":7,"expected":5,"seconds":0}`
 
@@ -80,7 +86,6 @@ const appendExample = `  aof append orders orders.txt more.txt
   aof append orders --expect-next 11 decided.txt
   find . -print0 | aof append files --null
   aof cat orders --format json | aof append orders --format json --dir copy
-  aof append orders big.txt --skip 5000
   aof append letters --delimiter '\n\n' --json < letters.txt`
 
 // The most that goes into one batch; a single record may be larger.
@@ -130,7 +135,8 @@ func (a *app) appendCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVarP(&o.delimiter, "delimiter", "d", `\n`, "what ends a record, with escapes as in Go strings")
 	f.BoolVarP(&o.null, "null", "0", false, "a NUL byte ends a record")
-	f.BoolVar(&o.timed, "event-time", false, "the time that a record begins with is its event time")
+	f.BoolVar(&o.timed, "event-time", false, "use the timestamp of each line as its event time")
+	f.Var(&o.year, "year", "with --event-time: the year in which the input begins, if its timestamps have none")
 	f.BoolVar(&o.whole, "whole", false, "leave out a last line that has no end yet")
 	f.BoolVar(&o.prefixed, "length-prefixed", false, "each record follows its 4-byte big-endian length")
 	f.Var(&o.format, "format", "what the input is: records as they are, or what cat --format json prints")
@@ -152,6 +158,7 @@ type cutOptions struct {
 	null      bool
 	whole     bool
 	timed     bool
+	year      number
 	prefixed  bool
 	format    oneOf
 	typ       string
@@ -189,7 +196,14 @@ func (o *cutOptions) check(given bool) (f records.Format, err error) {
 	if o.timed && (o.prefixed || o.format.value == "json") {
 		return f, usagef("leave out --event-time", "--event-time is for records of text, and not for %s", flags[0])
 	}
+	if o.year.set && (!o.timed || o.year.value < 1000 || o.year.value > 9999) {
+		const do = "for example: aof append web1 syslog.1 --event-time --year 2025"
+		return f, usagef(do, "--year needs --event-time, has four digits, and is not for --follow")
+	}
 	f = records.Format{Whole: o.whole, Timed: o.timed}
+	if o.timed {
+		f.Times = &logfile.Times{Year: int(o.year.value)}
+	}
 	switch {
 	case o.format.value == "json":
 		f.Kind = records.JSON
@@ -220,7 +234,7 @@ func (a *app) append(ctx context.Context, ap *appender, name string, files []str
 		return err
 	}
 	defer ins.close()
-	a.writes, a.retains = true, true
+	a.writes, a.retains, ap.times = true, true, format.Times
 	ap.done.Stream, ap.progress, ap.note, ap.args = name, a.newProgress(), a.note, a.args
 	if a.open != nil {
 		return a.carried(ctx, ap, ins, format)
@@ -255,6 +269,7 @@ func (a *app) catchUp(ctx context.Context, s *aof.Store) {
 func (a *app) ended(ap *appender, report any, failed, unsettled error) error {
 	if unsettled == nil && (failed == nil || ap.done.Records > 0 || a.json && ap.done.Expected != 0) {
 		unsettled = a.report(report, ap.text)
+		ap.noteMissingTimes()
 	}
 	if ap.skip > 0 && errors.Is(failed, errSkipped) { // nothing was appended
 		return failed
@@ -341,6 +356,8 @@ type appender struct {
 	ends    []int64     // of each of them in the input
 	bytes   int         // of them
 	future  bool        // it was told that an event time lies far in the future
+
+	times *logfile.Times // nil without --event-time
 
 	// Of an append that was typed elsewhere: see carried.
 	oneBatch bool              // the input is one batch, or none

@@ -100,6 +100,9 @@ func (ap *appender) hand(ctx context.Context, records []aof.Entry, ends []int64)
 		ap.batches = append(ap.batches, accepted{ap.done.Last, ap.done.Records})
 		for _, r := range records {
 			ap.done.Bytes += int64(len(r.Data))
+			if ap.times != nil && r.EventTime.IsZero() {
+				ap.done.WithoutEventTime++
+			}
 		}
 		ap.tally.accepted(ends[n-1], ap.to, ap.rest())
 		if ap.bucket {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/human"
+	"github.com/aof2/aof/internal/logfile"
 	"github.com/aof2/aof/internal/records"
 )
 
@@ -147,4 +148,29 @@ func (ap *appender) text(w io.Writer) {
 	}
 	fmt.Fprintf(w, "%s: %s %s, %s, %s, %.3f s\n", quoteName(d.Stream),
 		isAre(d.Records, "record"), state, seqsAmong(d.First, d.Last, d.Records), sizeText(d.Bytes), d.Seconds)
+	if d.WithoutEventTime > 0 {
+		fmt.Fprintf(w, "%s: %s got no event time\n", quoteName(d.Stream), plural(d.WithoutEventTime, "record"))
+	}
+	if ts := ap.times; ts != nil && ts.LastYear() != ts.Year { // Files in the wrong order can look like New Year.
+		fmt.Fprintf(w, "%s: timestamps without a year went from %d into %d\n",
+			quoteName(d.Stream), ts.Year, ts.LastYear())
+	}
+}
+
+// noteMissingTimes says why records got no event time. It is silent if only some lines have no timestamp, because that
+// is normal in a log with stack traces.
+func (ap *appender) noteMissingTimes() {
+	missing := ap.done.WithoutEventTime
+	if missing == 0 || ap.times.Unusable == nil && missing < ap.done.Records {
+		return
+	}
+	why := "because no line has a timestamp in a format that `aof append --help` lists"
+	if ap.times.Unusable != nil {
+		why = "for example because a timestamp " + ap.times.Unusable.Error()
+	}
+	if errors.Is(ap.times.Unusable, logfile.ErrNoYear) {
+		why += ", which --year supplies"
+	}
+	ap.note("%d of %s got no event time, %s. A search by time finds them at the time of this import",
+		missing, plural(ap.done.Records, "record"), why)
 }

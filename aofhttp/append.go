@@ -18,7 +18,7 @@ import (
 const roomWait = 2 * time.Second
 
 var appendParams = []string{
-	"split", "create", "ack", "expect_next", "repeat", "event_time", "wait", "type", "header", wire.IfHas,
+	"split", "create", "ack", "expect_next", "repeat", "event_time", "year", "wait", "type", "header", wire.IfHas,
 }
 
 // append appends the records in the body as one batch.
@@ -78,8 +78,9 @@ func (s *stored) fromBody(c *call, ask *appendAsk) error {
 	if err := cut.label(&ask.labels, c.h.store.Options().MaxBatch); err != nil {
 		return err
 	}
+	var untimed uint64
 	if ask.timed {
-		readEventTimes(entries, c.began)
+		untimed = readEventTimes(entries, ask.year, c.began)
 	}
 	batch := aof.Batch{Records: entries, ExpectNext: ask.expect, Ack: aof.AckAccepted}
 	var first aof.Seq
@@ -100,21 +101,24 @@ func (s *stored) fromBody(c *call, ask *appendAsk) error {
 	}
 	next := first + aof.Seq(len(entries))
 	s.Appended = wire.Appended{Stream: c.name, First: first, Last: next - 1, Next: next, Records: uint64(len(entries))}
+	s.WithoutEventTime = untimed
 	for i := range entries {
 		s.Bytes += int64(len(entries[i].Data))
 	}
 	return err
 }
 
-// readEventTimes gives each record without an event time the one that it begins with. A time without a year is left out: the record may be of any age.
-func readEventTimes(entries []aof.Entry, now time.Time) {
+// readEventTimes gives each record without an event time that of its timestamp, and counts those that get none.
+func readEventTimes(entries []aof.Entry, year int, now time.Time) (missing uint64) {
+	times := logfile.Times{Year: year}
 	for i := range entries {
-		if e := &entries[i]; e.EventTime.IsZero() && logfile.HasYear(e.Data) {
-			if at, has := logfile.Time(e.Data, now); has {
-				e.EventTime = at
+		if e := &entries[i]; e.EventTime.IsZero() {
+			if e.EventTime = times.Of(e.Data, now); e.EventTime.IsZero() {
+				missing++
 			}
 		}
 	}
+	return missing
 }
 
 // beginWith makes the stream with a batch: both are there afterwards, or neither. If somebody was faster, it appends to that stream.
@@ -218,6 +222,9 @@ func (c *call) appended(status int, a *wire.Appended) error {
 	field("records", a.Records)
 	field("bytes", uint64(a.Bytes))
 	field("next", uint64(a.Next))
+	if a.WithoutEventTime > 0 {
+		field("without_event_time", a.WithoutEventTime)
+	}
 	b = append(b, `,"seconds":`...)
 	b = strconv.AppendFloat(b, time.Since(c.began).Seconds(), 'f', 6, 64)
 	return c.send(status, typeJSON, append(b, '}', '\n'))
@@ -226,6 +233,7 @@ func (c *call) appended(status int, a *wire.Appended) error {
 // appendAsk is what an append asks for beside its body.
 type appendAsk struct {
 	create, repeat, timed bool
+	year                  int // of the first timestamp without a year; 0 if it is not known
 	ack                   aof.Ack
 	wait                  time.Duration // for the bucket
 	expect                aof.Seq
@@ -254,6 +262,10 @@ func (c *call) askAppend() (ask appendAsk, err error) {
 	}
 	if ask.timed, err = c.flag("event_time"); err != nil {
 		return ask, err
+	}
+	year, given, err := c.number("year", 1000)
+	if ask.year = int(year); err != nil || given && (!ask.timed || year > 9999) {
+		return ask, cmp.Or(err, error(problem("invalid", "year needs event_time=true, and has four digits")))
 	}
 	expect, given, err := c.number("expect_next", 1)
 	if err != nil {

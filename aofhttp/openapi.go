@@ -131,6 +131,7 @@ var params = map[string][2]string{
 	"stream":                       {"string", "the name of a stream"},
 	"GET /v1/streams/{stream}/records contains": {"string", "only records with this text in them"},
 	"event_time":                             {"boolean", "reading: since and until go by the records' own times. Appending: the time that a record begins with is its own"},
+	"year":                                   {"integer", "the year of the first timestamp that has none"},
 	"keep_going":                             {"boolean", "leave out what is damaged"},
 	"cut":                                    {"integer", "send at most so many bytes of each record"},
 	"new":                                    {"boolean", "refuse a stream that exists"},

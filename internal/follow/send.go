@@ -6,9 +6,11 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/human"
+	"github.com/aof2/aof/internal/logfile"
 	"github.com/aof2/aof/internal/records"
 )
 
@@ -27,10 +29,14 @@ func (f *Follower) send(ctx context.Context, lines []byte) (more bool) {
 	}
 	sent := &pending{After: f.log.After(len(lines)), AnySeq: f.refused >= mostRefused}
 	var batch aof.Batch
+	times := logfile.Times{Live: true}
 	for line := range bytes.Lines(bytes.Clone(lines)) { // keepFiles uses the reader during the append.
 		line = bytes.TrimSuffix(line, []byte("\n"))
 		sent.Lines.add(line)
-		batch.Records = append(batch.Records, aof.Entry{Data: line, EventTime: records.EventTime(line)})
+		batch.Records = append(batch.Records, aof.Entry{Data: line, EventTime: times.Of(line, time.Now())})
+	}
+	if times.Unusable != nil {
+		f.report.once("some lines of %s get no event time, because a timestamp %s", f.path, times.Unusable)
 	}
 	if !sent.AnySeq {
 		batch.ExpectNext = f.current.Next

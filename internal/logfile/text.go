@@ -155,7 +155,8 @@ func timed(text []byte) []byte {
 		if line[len(line)-1] != '\n' || bytes.IndexByte(line, ':') < 0 {
 			continue
 		}
-		if _, ok := written(line, time.Now()); ok || !HasYear(line) {
+		var ts Times // A timestamp tells lines apart even if its year or its zone is not known.
+		if !ts.Of(line, time.Now()).IsZero() || ts.Unusable != nil && ts.Unusable != errInvalid {
 			return line
 		}
 	}

@@ -2,157 +2,248 @@ package logfile
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"errors"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
-	"strings"
 	"time"
 )
 
-// The times that a line may begin with. Before one there may be a bracket, the priority of syslog, or the name of its field.
+// The reasons why a timestamp gives no time. Each completes the words "a timestamp".
 var (
-	dateTime = regexp.MustCompile(`^(?:<\d+>1? ?)?(?:(?:time|ts)="?)?\[?(\d{4})[-/](\d\d)[-/](\d\d)[T ](\d\d:\d\d:\d\d)(?:[.,](\d{1,9}))?\d*(?: ?([AaPp][Mm])\b)?( ?)(Z\b|[A-Z]{3,5}\b|[-+]\d\d(?::?\d\d)?\b)?( \[\d+\])?`)
-	syslog   = regexp.MustCompile(`^(?:<\d+>)?([A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d)\b`)
-	access   = regexp.MustCompile(`^[^\[]{0,200}\[(\d\d/[A-Z][a-z]{2}/\d{4}:\d\d:\d\d:\d\d [-+]\d{4})\]`)
+	ErrNoYear  = errors.New("has no year")
+	errZone    = errors.New("has an unknown or ambiguous time zone")
+	errShifted = errors.New("has no time zone, and lies in an hour that the clocks repeat or skip")
+	errInvalid = errors.New("names a day or a time of day that does not exist")
+	errRange   = errors.New("lies in the future or before the year 1000")
 )
 
-// noYear is how old a time without a year may be in a log that somebody goes on writing. Whether an older one is of this year or of the one before,
-// nobody can tell.
-const noYear = 30 * 24 * time.Hour
+const (
+	oneDay = 24 * time.Hour
+	// recently is how far back a timestamp without a year is taken to lie before the present, or before its neighbour.
+	recently = 30 * oneDay
+	// headBytes is how far into a line its timestamp may lie.
+	headBytes = 1024
+)
 
-// Time returns the time that a line of a log begins with, or that a field of a JSON object has which is named for it. One without a zone is that of the
-// clocks here. What may be one of several times is none, and so is one that cannot be true.
-func Time(line []byte, now time.Time) (t time.Time, ok bool) {
-	t, ok = written(line, now)
-	return t, ok && t.Year() >= 1000 && t.Before(now.AddDate(1, 0, 0))
+// Times reads the timestamps of consecutive lines of a log. It uses a timestamp as a whole or not at all.
+// The zero value gives no time to a timestamp without a year.
+type Times struct {
+	Year int  // the year of the first timestamp that has none; later ones follow it across New Year
+	Live bool // The log is being written, so a timestamp without a year is one of the last 30 days.
+
+	// Unusable says why the first timestamp that gave no time did not. It is nil if there was no such timestamp.
+	Unusable error
+
+	last time.Time      // the last timestamp that got its year from Year, as if it were in UTC
+	zone *time.Location // the last zone that was loaded by its name
 }
 
-// written returns the time that a line says.
-func written(line []byte, now time.Time) (t time.Time, ok bool) {
-	line = bytes.TrimLeft(line, " \t")
-	if len(line) > 0 && line[0] == '{' {
-		return jsonTime(line, now)
-	}
-	if m := dateTime.FindSubmatch(line); m != nil {
-		layout, text := "2006-01-02 15:04:05.999999999", string(m[1])+"-"+string(m[2])+"-"+string(m[3])+" "+string(m[4])+"."+string(m[5])+strings.Repeat("0", 9-len(m[5]))
-		if half := strings.ToUpper(string(m[6])); half != "" {
-			layout, text = "2006-01-02 03:04:05.999999999 PM", text+" "+half
-		}
-		zone, process := string(m[8]), len(m[9]) > 0
-		// it is a number in the text
-		if len(m[7]) > 0 && len(zone) == len("+01") && strings.ContainsAny(zone[:1], "+-") && !process {
-			zone = ""
-		}
-		return parse(layout, text, zone, process, now)
-	}
-	if m := syslog.FindSubmatch(line); m != nil {
-		for _, year := range []int{now.Year() + 1, now.Year(), now.Year() - 1} {
-			t, ok := local("2006 Jan _2 15:04:05", strconv.Itoa(year)+" "+string(m[1]), now.Location())
-			if age := now.Sub(t); ok && age > -24*time.Hour && age < noYear {
-				return t, true
-			}
-		}
-	}
-	if m := access.FindSubmatch(line); m != nil {
-		t, err := time.Parse("02/Jan/2006:15:04:05 -0700", string(m[1]))
-		return t, err == nil
-	}
-	return t, false
+// Time returns the time of one line of a log that is being written.
+func Time(line []byte, now time.Time) (time.Time, bool) {
+	t := (&Times{Live: true}).Of(line, now)
+	return t, !t.IsZero()
 }
 
-// local returns when the clocks of a zone showed a time, if they did so once. They show it twice in the hour by
-// which they are set back, and never in the hour by which they are set forward.
-func local(layout, text string, zone *time.Location) (t time.Time, ok bool) {
-	shown, err := time.Parse(layout, text)
-	if err != nil {
-		return t, false
+// Of returns the time of the next line, or the zero time. A timestamp without a zone is in the zone of now.
+func (ts *Times) Of(line []byte, now time.Time) time.Time {
+	if bytes.IndexByte(line, 0x1b) >= 0 {
+		line = terminalCode.ReplaceAll(line, nil)
 	}
-	for _, day := range []time.Duration{-24 * time.Hour, 24 * time.Hour} { // the clocks are set at most once in between
-		_, offset := shown.Add(day).In(zone).Zone()
-		at := shown.Add(-time.Duration(offset) * time.Second).In(zone)
-		if _, is := at.Zone(); is != offset || ok && at.Equal(t) {
+	line = bytes.TrimLeft(line, " \t\r\ufeff")
+	line = line[len(composePrefix.Find(line[:min(len(line), headBytes)])):]
+	var t time.Time
+	var err error
+	if bytes.HasPrefix(line, []byte("{")) {
+		t, err = ts.inJSON(line, now)
+	} else {
+		t, err = ts.inText(line, now, false)
+	}
+	if t.IsZero() {
+		ts.Unusable = cmp.Or(ts.Unusable, err)
+	}
+	return t
+}
+
+// LastYear returns the year that Year has advanced to.
+func (ts *Times) LastYear() int {
+	if ts.last.IsZero() {
+		return ts.Year
+	}
+	return ts.last.Year()
+}
+
+// inText returns the time of a text, or why its timestamp gives none, or neither if it has no timestamp.
+// alone says that the text consists of the timestamp.
+func (ts *Times) inText(text []byte, now time.Time, alone bool) (t time.Time, err error) {
+	for _, f := range timeFormats {
+		if f.text == nil {
 			continue
 		}
-		if ok {
-			return t, false
+		s, found := findStamp(f.text, text[:min(len(text), headBytes)])
+		if !found {
+			continue
 		}
-		t, ok = at, true
-	}
-	return t, ok
-}
-
-// zones are the abbreviations with one meaning, and their offsets in hours.
-var zones = map[string]float64{
-	"Z": 0, "UTC": 0, "GMT": 0, "WET": 0, "WEST": 1, "CET": 1, "CEST": 2, "EET": 2, "EEST": 3, "MSK": 3, "WAT": 1, "CAT": 2, "SAST": 2, "EAT": 3, "PKT": 5,
-	"WIB": 7, "WITA": 8, "WIT": 9, "HKT": 8, "JST": 9, "KST": 9, "AWST": 8, "ACST": 9.5, "ACDT": 10.5, "AEST": 10, "AEDT": 11, "NZST": 12, "NZDT": 13,
-	"ADT": -3, "EST": -5, "EDT": -4, "MST": -7, "MDT": -6, "PDT": -7, "AKST": -9, "AKDT": -8, "HST": -10, "HDT": -9,
-}
-
-// several are the abbreviations with more than one, such as PST, which is that of Manila too.
-var several = regexp.MustCompile(`^(AST|BST|CDT|CST|IDT|IST|PST|SST)$`)
-
-// levels are words that stand where a zone may stand.
-var levels = regexp.MustCompile(`^(LOG|NOTE|INFO|WARN|ERROR|DEBUG|TRACE|FATAL|PANIC|ALERT|CRIT|EMERG|AUDIT)$`)
-
-// parse reads a time with what stands behind it. That is a zone if it is known as one, here or anywhere. PostgreSQL writes a zone and then the number of a process:
-// if that one is not known, neither is the time.
-func parse(layout, text, zone string, process bool, now time.Time) (t time.Time, ok bool) {
-	here, ok := local(layout, text, now.Location())
-	if zone == "" {
-		return here, ok
-	}
-	if zone[0] == '-' || zone[0] == '+' {
-		t, err := time.Parse(layout+"-0700", text+(strings.Replace(zone, ":", "", 1) + "00")[:5])
-		return t, err == nil
-	}
-	t, err := time.ParseInLocation(layout+" MST", text+" "+zone, now.Location())
-	if err == nil {
-		if name, _ := t.In(now.Location()).Zone(); name == zone {
-			return t, true
+		s.alone = alone
+		// A line that came through syslog may have a second timestamp with a year.
+		if t, err = ts.resolve(&s, text[s.end:], now); !errors.Is(err, ErrNoYear) {
+			break
 		}
 	}
-	if hours, known := zones[zone]; known {
-		t, err = time.ParseInLocation(layout, text, time.FixedZone(zone, int(hours*3600)))
-		return t, err == nil
-	}
-	return here, ok && (!process || levels.MatchString(zone)) && !several.MatchString(zone)
+	return t, err
 }
 
-// jsonTime looks for a field with a time: the first as text, or else the first number. That counts the seconds since 1970, or parts of these, and is none if
-// it gives no time of this century that has been. A field of such a name may also say how long something took.
-func jsonTime(line []byte, now time.Time) (t time.Time, ok bool) {
+// stamp is a timestamp as it is written.
+type stamp struct {
+	year                 int // -1 if there is none
+	month, day           int
+	hour, minute, second int
+	nanosecond           int
+	zoneName             string
+	offset               time.Duration // from UTC, which is then the zone
+	end                  int           // the offset in the line after the seconds
+	spelled              bool          // The month is a name, as in syslog and ctime.
+	alone                bool          // No message follows the timestamp.
+}
+
+// findStamp reads a timestamp up to its seconds.
+func findStamp(format *regexp.Regexp, text []byte) (s stamp, found bool) {
+	m := format.FindSubmatchIndex(text)
+	if m == nil {
+		return s, false
+	}
+	group := func(name string) string {
+		i := 2 * format.SubexpIndex(name)
+		return string(text[max(m[i], 0):max(m[i+1], 0)])
+	}
+	s.year, s.month, s.day = number(group("year")), number(group("month")), number(group("day"))
+	if s.spelled = s.month < 0; s.spelled {
+		month, err := time.Parse("Jan", group("month"))
+		if err != nil {
+			return s, false
+		}
+		s.month = int(month.Month())
+	}
+	clock := group("clock")
+	n := len(clock)
+	s.hour, s.minute, s.second = number(clock[:n-6]), number(clock[n-5:n-3]), number(clock[n-2:])
+	s.end = m[2*format.SubexpIndex("clock")+1]
+	return s, true
+}
+
+// number returns the value of some digits, or -1.
+func number(digits string) int {
+	n, err := strconv.Atoi(digits)
+	if err != nil {
+		return -1
+	}
+	return n
+}
+
+// in returns the timestamp in a year, as if it were in UTC. Values that are too large carry over.
+func (s *stamp) in(year int) time.Time {
+	return time.Date(year, time.Month(s.month), s.day, s.hour, s.minute, s.second, s.nanosecond, time.UTC)
+}
+
+// resolve completes a timestamp with the text that follows its seconds, and returns its time.
+func (ts *Times) resolve(s *stamp, rest []byte, now time.Time) (time.Time, error) {
+	if err := s.complete(rest); err != nil {
+		return time.Time{}, err
+	}
+	year, latest := s.year, now.AddDate(1, 0, 0)
+	if year < 0 {
+		if year, latest = ts.yearOf(s, now), now.Add(oneDay); year == 0 {
+			return time.Time{}, ErrNoYear
+		}
+	}
+	wall := s.in(year)
+	if int(wall.Month()) != s.month || wall.Day() != s.day || wall.Minute() != s.minute || wall.Second() != s.second {
+		return time.Time{}, errInvalid
+	}
+	t, err := ts.inZone(s, wall, now.Location())
+	if err != nil || year < 1000 || !t.Before(latest) {
+		return time.Time{}, cmp.Or(err, errRange)
+	}
+	if s.year < 0 {
+		ts.last = wall
+	}
+	return t, nil
+}
+
+// yearOf returns the year of a timestamp that has none, or 0. Logs are roughly in order: a step back of more than half
+// a year crosses New Year, and a step forward of almost a whole year is a late line from before New Year.
+func (ts *Times) yearOf(s *stamp, now time.Time) int {
+	if ts.Live {
+		_, offset := now.Zone()
+		for year := now.Year() - 1; year <= now.Year()+1; year++ {
+			if age := now.Sub(s.in(year)) + time.Duration(offset)*time.Second; age > -oneDay && age < recently {
+				return year
+			}
+		}
+		return 0
+	}
+	year := ts.LastYear()
+	switch {
+	case ts.last.IsZero():
+	case ts.last.Sub(s.in(year)) > 183*oneDay:
+		return year + 1
+	case ts.last.Sub(s.in(year-1)) < recently:
+		return year - 1
+	}
+	return year
+}
+
+// inJSON returns the time of a JSON object: that of the first field with a timestamp, or else of the first number that
+// can be a time.
+func (ts *Times) inJSON(line []byte, now time.Time) (t time.Time, unusable error) {
 	dec := json.NewDecoder(bytes.NewReader(line))
-	if _, err := dec.Token(); err != nil {
-		return t, false
-	}
+	_, _ = dec.Token() // the opening brace, which the caller has seen
 	for dec.More() {
-		name, err := dec.Token()
+		token, err := dec.Token()
 		var value any
 		if err != nil || dec.Decode(&value) != nil {
 			break
 		}
-		if name != "time" && name != "ts" && name != "timestamp" && name != "@timestamp" {
+		name, _ := token.(string)
+		if object, nested := value.(map[string]any); nested && len(object) == 1 {
+			for key, inner := range object {
+				name, value = name+"."+key, inner
+			}
+		}
+		i := slices.IndexFunc(timeFormats, func(f timeFormat) bool { return slices.Contains(f.fields, name) })
+		if i < 0 {
 			continue
 		}
 		switch v := value.(type) {
 		case string:
-			if at, is := Time([]byte(v), now); is && !strings.HasPrefix(v, "{") {
-				return at, true
+			at, err := ts.inText([]byte(v), now, true)
+			if micros, wrong := strconv.ParseInt(v, 10, 64); timeFormats[i].micros && wrong == nil {
+				if micros > 0 && micros < now.AddDate(1, 0, 0).UnixMicro() {
+					at = time.UnixMicro(micros)
+				}
+			}
+			if unusable = cmp.Or(unusable, err); !at.IsZero() {
+				return at, nil
 			}
 		case float64:
-			for v >= 1e11 {
-				v /= 1000
-			}
-			seconds, part := math.Modf(v)
-			at := time.Unix(int64(seconds), int64(math.Round(part*1e6))*1000)
-			if !ok && v >= 1e9 && at.Before(now.Add(24*time.Hour)) {
-				t, ok = at, true
-			}
+			t = cmp.Or(t, sinceEpoch(v, now))
 		}
 	}
-	return t, ok
+	return t, unusable
 }
 
-// HasYear reports whether the time of a line is known whenever that is read. Time takes one without a year for a time of late.
-func HasYear(line []byte) bool { return !syslog.Match(bytes.TrimLeft(line, " \t")) }
+// sinceEpoch reads a number of seconds, milliseconds, microseconds or nanoseconds since 1970. It returns the zero time
+// unless that is a past time of this century, because a field named "time" may also say how long something took.
+func sinceEpoch(v float64, now time.Time) time.Time {
+	for v >= 1e11 {
+		v /= 1000
+	}
+	seconds, part := math.Modf(v)
+	if t := time.Unix(int64(seconds), int64(math.Round(part*1e6))*1000); v >= 1e9 && t.Before(now.Add(oneDay)) {
+		return t
+	}
+	return time.Time{}
+}

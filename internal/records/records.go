@@ -6,10 +6,12 @@
 package records
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/aof2/aof/internal/human"
+	"github.com/aof2/aof/internal/logfile"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -29,6 +31,9 @@ type Format struct {
 	Delimiter []byte
 	Whole     bool // Bytes after the last delimiter are no record.
 	Timed     bool // A record may begin with its event time.
+
+	// Times reads the event times if Timed is set. Inputs that continue each other share it. It may be nil.
+	Times *logfile.Times
 }
 
 // Cutter returns a cutter for one input. The cutter refuses a record of more than limit bytes.
@@ -39,7 +44,11 @@ func (f Format) Cutter(limit int64) Cutter {
 	case JSON:
 		return newJSONCutter(limit)
 	default:
-		return &textCutter{delimiter: f.Delimiter, limit: limit, whole: f.Whole, timed: f.Timed}
+		c := &textCutter{delimiter: f.Delimiter, limit: limit, whole: f.Whole}
+		if f.Timed {
+			c.times = cmp.Or(f.Times, new(logfile.Times))
+		}
+		return c
 	}
 }
 

@@ -13,9 +13,9 @@ import (
 // textCutter cuts at a delimiter.
 type textCutter struct {
 	delimiter []byte
-	limit     int64 // bytes of the longest record
-	whole     bool  // see Format
-	timed     bool  // see Format
+	limit     int64          // bytes of the longest record
+	whole     bool           // see Format
+	times     *logfile.Times // nil unless Format.Timed is set
 
 	buf       []byte
 	dropped   int64  // bytes of the input that are no longer in buf
@@ -72,20 +72,10 @@ func (c *textCutter) Next() (record []byte, ok bool, err error) {
 	if int64(len(record)) > c.limit {
 		return nil, false, tooLong(c.unit(), c.count, c.limit)
 	}
-	if c.timed && logfile.HasYear(record) { // The input may be of any age, so a year cannot be guessed.
-		c.eventTime = EventTime(record)
-	} else {
-		c.eventTime = time.Time{}
+	if c.times != nil {
+		c.eventTime = c.times.Of(record, time.Now())
 	}
 	return record, true, nil
-}
-
-// EventTime returns the time that a line begins with, or zero.
-func EventTime(line []byte) time.Time {
-	if t, ok := logfile.Time(line, time.Now()); ok {
-		return t
-	}
-	return time.Time{}
 }
 
 // ParseDelimiter reads a delimiter as it is typed. A backslash begins an escape as in a Go string: \n, \t, \x1e, \\.

@@ -47,6 +47,9 @@ type Appended struct {
 	Next     aof.Seq `json:"next"`
 	Expected aof.Seq `json:"expected,omitempty"` // what next was to be and is not
 	Seconds  float64 `json:"seconds"`
+
+	// WithoutEventTime counts the records that got no event time although it was to be read from their text.
+	WithoutEventTime uint64 `json:"without_event_time,omitempty"`
 }
 
 // Limits are how much a stream keeps.
