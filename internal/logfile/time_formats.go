@@ -33,7 +33,7 @@ var timeFormats = []timeFormat{
 	{fields: []string{"__REALTIME_TIMESTAMP"}, micros: true},
 }
 
-// pattern compiles a format that begins at the start of a line. What follows {clock} only has to be there: the
+// pattern compiles a format that begins at the start of a line. Text after {clock} only has to be there: the
 // fraction, AM or PM, and the zone are read in the same way for all formats.
 func pattern(format string) *regexp.Regexp {
 	format = strings.ReplaceAll(format, "{iso}", `{year}[-/](?P<month>\d\d)[-/](?P<day>\d\d)[Tt ]{clock}`)
