@@ -174,7 +174,7 @@ func needsBucket(file string, why error) error {
 		code: exitDamage,
 		what: fmt.Sprintf("%s is damaged, and it is not known whether the bucket has its records: %s", file, plain(why)),
 		do: "run the same command when the bucket answers. If no setting names it, set `cold`. " +
-			"Restart a running program after that, or if it started before the bucket was mounted. " +
+			"Restart a running program after that. " +
 			"`aof mend BACKUP` replaces a pack on the disk without the bucket. " +
 			"`aof mend --give-up --yes` without --at-most gives up the records that other files have lost",
 	}
