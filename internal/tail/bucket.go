@@ -63,11 +63,13 @@ func (b Bucket) Get(ctx context.Context, claim, name uint64) (p *Piece, err erro
 
 // Listing is the objects that a chain had at one moment.
 type Listing struct {
-	cold.Chain // End is not 0
-	sizes      map[uint64]int64
+	cold.Chain                  // End is not 0
+	sizes      map[uint64]int64 // by name; -1 for an object that was looked up and is absent
 }
 
-// List finds the end of a chain: behind its last object that is not empty, unless the head has said where.
+// List finds the end of a chain: behind its last object that is not empty, unless the head has said where. The bucket's
+// listing may lack the newest objects, so the end and the first hole are confirmed by lookups. Held pieces count as
+// present.
 func (b Bucket) List(ctx context.Context, c cold.Chain) (*Listing, error) {
 	l := &Listing{Chain: c, sizes: map[uint64]int64{}}
 	if c.Claim == 0 || c.End == c.First {
@@ -75,13 +77,60 @@ func (b Bucket) List(ctx context.Context, c cold.Chain) (*Listing, error) {
 	}
 	var all []cold.Listed
 	err := b.Patiently(ctx, func() (err error) { all, err = cold.ListTail(ctx, b.Objects, c.Claim); return err })
+	for _, p := range b.Held {
+		all = append(all, cold.Listed{Object: cold.TailObject(p.Claim, p.Name), Size: int64(len(p.Frames))})
+	}
 	l.End = max(c.End, c.First)
 	for _, o := range all {
+		if o.Claim != c.Claim {
+			continue
+		}
 		if l.sizes[o.Name()] = o.Size; c.End == 0 && o.Size > 0 {
 			l.End = max(l.End, o.Name()+1)
 		}
 	}
+	// One lookup is usually enough. Further ones run in parallel, so that they catch up with a writer.
+	for name, n := l.First, uint64(1); err == nil && (name < l.End || c.End == 0); {
+		switch size, known := l.sizes[name]; {
+		case !known:
+			err, n = b.lookUp(ctx, l, name, name+n), atOnce
+		case size <= 0:
+			return l, nil
+		default:
+			name++
+			l.End = max(l.End, name)
+		}
+	}
 	return l, err
+}
+
+// lookUp adds the sizes that l lacks of the objects from first to before end.
+func (b Bucket) lookUp(ctx context.Context, l *Listing, first, end uint64) error {
+	var names []uint64
+	var keys []string
+	for name := first; name < end; name++ {
+		if _, known := l.sizes[name]; !known {
+			names, keys = append(names, name), append(keys, cold.TailObject(l.Claim, name).Key())
+		}
+	}
+	return b.Patiently(ctx, func() error {
+		sizes, err := cold.Lookup(ctx, b.Objects, keys)
+		for i, size := range sizes {
+			l.sizes[names[i]] = size
+		}
+		return err
+	})
+}
+
+// Bytes returns the size of all pieces, and of the largest. A piece that is not held counts with the size of its
+// object, which may be compressed.
+func (l *Listing) Bytes() (all, largest int64) {
+	for name, size := range l.sizes {
+		if l.First <= name && name < l.End && size > 0 {
+			all, largest = all+size, max(largest, size)
+		}
+	}
+	return all, largest
 }
 
 // Size returns the size of a piece's object, -1 if there is none.
@@ -95,7 +144,7 @@ func (l *Listing) Size(name uint64) int64 {
 // Hole returns the name of the first piece that the listing lacks, or 0.
 func (l *Listing) Hole() uint64 {
 	for name := l.First; name < l.End; name++ {
-		if l.sizes[name] == 0 {
+		if l.sizes[name] <= 0 {
 			return name
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -57,7 +58,7 @@ func (w *Writer) sweep(ctx context.Context, empties bool) (left Left, err error)
 	defer give()
 	w.mu.Lock()
 	w.mu.doubted = slices.DeleteFunc(w.mu.doubted, func(o cold.Object) bool { return w.packs.Lands(o).IsZero() })
-	chain, doubted := w.mu.chain, slices.Clone(w.mu.doubted)
+	chain, former, doubted := w.mu.chain, w.mu.former, slices.Clone(w.mu.doubted)
 	w.mu.Unlock()
 	claim := w.head.State().Claim
 	if chain.Claim == 0 || claim == 0 {
@@ -65,6 +66,11 @@ func (w *Writer) sweep(ctx context.Context, empties bool) (left Left, err error)
 	}
 	var all []cold.Listed
 	err = w.packs.Patiently(ctx, func() (err error) { all, err = cold.ListTail(ctx, w.packs.Objects(), 0); return err })
+	for _, end := range []cold.Object{cold.TailObject(chain.Claim, chain.First), cold.TailObject(former.Claim, former.End)} {
+		if err == nil && empties { // other sweeps leave an unlisted object to the next one
+			all, err = w.bucket().addUnlisted(ctx, all, end)
+		}
+	}
 	if err != nil {
 		return left, err
 	}
@@ -108,6 +114,32 @@ func (w *Writer) sweep(ctx context.Context, empties bool) (left Left, err error)
 		w.mu.deleted = chain.First - 1 - min(stay, chain.First-1)
 	}
 	return left, nil
+}
+
+// addUnlisted adds the objects before end that a listing lacks. These can only be the newest of their chain, so it
+// looks backwards until it finds no more.
+func (b Bucket) addUnlisted(ctx context.Context, all []cold.Listed, end cold.Object) ([]cold.Listed, error) {
+	l := &Listing{Chain: cold.Chain{Claim: end.Claim}, sizes: map[uint64]int64{}}
+	for _, o := range all {
+		if o.Claim == end.Claim {
+			l.sizes[o.Name()] = o.Size
+		}
+	}
+	listed := maps.Clone(l.sizes)
+	for name, found := end.Name(), true; found && name > 1; {
+		first := name - min(name-1, atOnce)
+		if err := b.lookUp(ctx, l, first, name); err != nil {
+			return nil, err
+		}
+		for found = false; name > first; name-- {
+			size := l.sizes[name-1]
+			if _, known := listed[name-1]; !known && size >= 0 {
+				all = append(all, cold.Listed{Object: cold.TailObject(end.Claim, name-1), Size: size})
+			}
+			found = found || size >= 0
+		}
+	}
+	return all, nil
 }
 
 // remove deletes or empties one object, and reports whether it has no bytes from now on. awaited says that a put of it

@@ -21,12 +21,12 @@ func (e *MissingError) Error() string {
 	return fmt.Sprintf("the bucket lacks %d objects that lie nowhere else", len(e.Objects))
 }
 
-// Absent returns the packs that have no object in the bucket, or one of another size. It reads no object: it lists
-// them, a thousand with each request, and does not retry.
+// Absent returns the packs that have no object in the bucket, or one of another size. It lists them, a thousand with
+// each request, and does not retry.
 func (t *Tier) Absent(ctx context.Context, want []Known) (missing []Missing, err error) {
 	ctx, done := t.within(ctx)
 	defer done()
-	sizes, err := Sizes(ctx, t.objects)
+	sizes, err := Sizes(ctx, t.objects, want...)
 	t.remote.lists.note(ctx, err)
 	if err != nil {
 		return nil, err
@@ -48,8 +48,9 @@ func (t *Tier) Absent(ctx context.Context, want []Known) (missing []Missing, err
 	return missing, nil
 }
 
-// Sizes returns the size of each object under packs/, by key.
-func Sizes(ctx context.Context, objects object.Store) (map[string]int64, error) {
+// Sizes returns the size of each object under packs/, by key. It looks up those of the expected packs that the listing
+// lacks or shows with another size.
+func Sizes(ctx context.Context, objects object.Store, expected ...Known) (map[string]int64, error) {
 	sizes := map[string]int64{}
 	for info, err := range objects.List(ctx, "packs/") {
 		if err != nil {
@@ -57,7 +58,19 @@ func Sizes(ctx context.Context, objects object.Store) (map[string]int64, error) 
 		}
 		sizes[info.Key] = info.Size
 	}
-	return sizes, nil
+	var doubted []string
+	for _, k := range expected {
+		if key := Key(k.Claim, k.ID); sizes[key] != k.Size {
+			doubted = append(doubted, key)
+		}
+	}
+	found, err := Lookup(ctx, objects, doubted)
+	for i, size := range found {
+		if sizes[doubted[i]] = size; size < 0 {
+			delete(sizes, doubted[i])
+		}
+	}
+	return sizes, err
 }
 
 // MayList returns an error if a listing fails that a restore needs. It reads one page of each.
