@@ -16,9 +16,8 @@ import (
 // All callers that come meanwhile share the next one.
 // A trimmed or deleted record counts once the bucket knows of that.
 //
-// Records are uploaded in order, so the bucket then has the earlier ones too, unless they were damaged or the disk
-// failed to read them. WaitInBucket does not report that. Ask for each record that matters, or use AckBucket, which
-// answers for its whole batch, or Store.Upload, which answers for all records.
+// The bucket then has the earlier records of the stream too, except those that are missing: see [Store.Missing]. If the
+// disk fails to read an earlier record for its upload, WaitInBucket returns that error.
 //
 // While the bucket is unreachable, WaitInBucket goes on waiting. If the wait ends early, the error is an
 // *UnsettledError, whose Durable says whether the record is durable on this disk. It wraps the reason: the error of
@@ -26,7 +25,10 @@ import (
 // ErrInvalid: the store has no bucket, or no such record has been accepted.
 func (st *Stream) WaitInBucket(ctx context.Context, seq Seq) error {
 	if st = st.present(); st.store.follower != nil {
-		return st.WaitDurable(ctx, seq) // a follower knows only of records that the bucket has
+		if err := st.WaitDurable(ctx, seq); err != nil || !st.store.follower.emptied() {
+			return err // a follower knows only of records that the bucket has had
+		}
+		return &UnsettledError{First: seq, Last: seq, Err: errEmptied}
 	}
 	if st.store.uploads == nil {
 		return errNoBucket("WaitInBucket")
@@ -34,13 +36,21 @@ func (st *Stream) WaitInBucket(ctx context.Context, seq Seq) error {
 	if err := st.WaitDurable(ctx, seq); err != nil {
 		return err
 	}
-	return st.store.uploads.await(ctx, st, seq, seq)
+	u, r := st.store.uploads, catalog.Range{Ordinal: st.lane.Ordinal, First: uint64(seq), Last: uint64(seq)}
+	if err := u.waitFrom(ctx, r, func() uint64 { return min(r.First, u.mover.Pending(r.Ordinal)) }); err != nil {
+		return &UnsettledError{First: seq, Last: seq, Durable: true, Err: err}
+	}
+	return nil
 }
 
-// InBucket returns the newest record that is known to be in the bucket, 0 for none. The first call of a life asks the
-// bucket, and fails with ErrUnavailable if it does not answer. ErrInvalid: the store has no bucket.
+// InBucket returns the newest record for which WaitInBucket would return at once, 0 for none. That is 0 too once the
+// bucket is found to have been emptied. The first call after Open asks the bucket, and fails with ErrUnavailable if it
+// does not answer. ErrInvalid: the store has no bucket.
 func (st *Stream) InBucket(ctx context.Context) (Seq, error) {
 	if st = st.present(); st.store.follower != nil {
+		if st.store.follower.emptied() {
+			return 0, nil
+		}
 		return Seq(st.lane.Durable()), nil
 	}
 	u := st.store.uploads
@@ -48,6 +58,14 @@ func (st *Stream) InBucket(ctx context.Context) (Seq, error) {
 		return 0, err
 	}
 	return Seq(u.mover.NewestInBucket(st.lane.Ordinal)), nil
+}
+
+var errEmptied = fmt.Errorf("%w: it was emptied, or is not mounted", ErrUnavailable)
+
+// emptied reports whether the follower's last read of the bucket found no manifest.
+func (f *follower) emptied() bool {
+	_, trouble := f.sight()
+	return errors.Is(trouble, errEmptied)
 }
 
 func errNoBucket(needs string) error {
@@ -87,10 +105,15 @@ func (u *uploads) await(ctx context.Context, st *Stream, first, last Seq) error 
 
 // wait asks for uploads until the bucket keeps the records, or never will.
 func (u *uploads) wait(ctx context.Context, r catalog.Range) error {
+	return u.waitFrom(ctx, r, func() uint64 { return r.First })
+}
+
+// waitFrom is wait for the records from first on, which may change with each upload.
+func (u *uploads) waitFrom(ctx context.Context, r catalog.Range, first func() uint64) error {
 	for asked := uint64(0); ; {
 		moved, ended := u.mover.Moved().At(), u.ended.Load()
 		unknown := u.mover.Look(ctx)
-		if u.mover.Keeps(r.Ordinal, r.First, r.Last) {
+		if u.mover.Keeps(r.Ordinal, first(), r.Last) {
 			return nil
 		}
 		if err := u.hopeless(); err != nil {

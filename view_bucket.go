@@ -147,8 +147,10 @@ func (v *View) refresh(ctx context.Context, list bool) (changed bool, err error)
 		return changed, err
 	case errors.Is(err, shipped.ErrDiverged):
 		return false, fmt.Errorf("%w: %w", ErrDiverged, err)
-	case errors.Is(err, cold.ErrNoHead), errors.Is(public, ErrCorrupt):
-		// Readers get this error too. From them, ErrNotFound and ErrCorrupt would say that their records are gone.
+	// Readers get these errors too. From them, ErrNotFound and ErrCorrupt would say that their records are gone.
+	case errors.Is(err, cold.ErrNoHead):
+		return false, fmt.Errorf("%w: %s", errEmptied, err.Error())
+	case errors.Is(public, ErrCorrupt):
 		return false, fmt.Errorf("%w: %v", ErrUnavailable, err) //nolint:errorlint // see above
 	default:
 		return false, public

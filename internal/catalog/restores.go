@@ -54,6 +54,27 @@ func holding(d Packed, id uint64, ordinal uint32, seq uint64) (pack, last uint64
 	return id, last
 }
 
+// FirstNotUploaded returns the first live record of a stream in a sealed file or a pack that still has to be uploaded,
+// or math.MaxUint64 if there is none.
+func (c *Catalog) FirstNotUploaded(ordinal uint32) uint64 {
+	s, _ := c.ByOrdinal(ordinal)
+	first := uint64(math.MaxUint64)
+	if at := slices.IndexFunc(s.Runs, func(r FileRun) bool {
+		f, _ := c.File(r.File)
+		return f.Pack == 0 && r.Last >= s.First
+	}); at >= 0 {
+		first = s.Runs[at].First
+	}
+	for i := 0; c.ToUploadCount() > 0 && i < len(s.Segments) && s.Segments[i].First < first; i++ {
+		if g := s.Segments[i]; g.Last >= s.First && !c.Location(g.Pack).Uploaded {
+			if former, _ := c.Restores(ordinal, g.Last); former == 0 { // a merged pack may add nothing
+				first = g.First
+			}
+		}
+	}
+	return max(first, s.First)
+}
+
 // Removed returns the last record of a stream that is trimmed or deleted, 0 for none.
 func (l *Log) Removed(ordinal uint32) uint64 {
 	if l.Gone(ordinal) {

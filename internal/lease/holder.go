@@ -18,12 +18,15 @@ var (
 	ErrLost = errors.New("this machine has lost its turn")
 	// ErrRunOut says that the lease had run out when the store was closed.
 	ErrRunOut = errors.New("the lease had run out when the store was closed")
+	// ErrSuspended is the Trouble of a lease between Suspend and Resume.
+	ErrSuspended = errors.New("the disk is full, so this machine is offering leadership to another")
 )
 
 // Config is what a Holder works with.
 type Config struct {
 	Lease    cold.Lease
 	Replaces *cold.Head       // see cold.Tenancy
+	Succeeds *cold.Bucket     // see cold.Tenancy
 	Now      func() time.Time // the wall clock
 
 	// Disk returns a number for the write that is under way, 0 for none, and why the machine takes no more appends. The
@@ -56,8 +59,10 @@ type Holder struct {
 	term     atomic.Pointer[Term] // nil until the bucket is taken
 	lost     atomic.Bool
 	closing  atomic.Bool
-	renewals mark.Mark // counts the puts of the head that succeeded
-	changed  mark.Mark // see Changed
+	paused   atomic.Bool               // see Suspend
+	offer    atomic.Pointer[time.Time] // until when the lease is left to other machines: see Offer
+	renewals mark.Mark                 // counts the puts of the head that succeeded
+	changed  mark.Mark                 // see Changed
 	losing   sync.Once
 
 	cancel  context.CancelFunc
@@ -72,7 +77,9 @@ type Holder struct {
 // Hold makes a bucket that is not taken yet put a lease into its head. The caller calls Start, and then Stop.
 func Hold(bucket *cold.Bucket, cfg Config) *Holder {
 	h := &Holder{cfg: cfg, bucket: bucket, zero: time.Now()}
-	bucket.Under(cold.Tenancy{Lease: cfg.Lease, Replaces: cfg.Replaces, Putting: h.putting, Deposed: h.deposed})
+	bucket.Under(cold.Tenancy{
+		Lease: cfg.Lease, Replaces: cfg.Replaces, Succeeds: cfg.Succeeds, Putting: h.putting, Deposed: h.deposed,
+	})
 	return h
 }
 
@@ -96,6 +103,21 @@ func (h *Holder) Stop() {
 // GiveBack lets another machine take over at once. It is called after Stop, when nothing is acknowledged any more.
 func (h *Holder) GiveBack(ctx context.Context) error {
 	return cold.Patiently(ctx, cold.Patience{}, nil, func() error { return h.bucket.GiveBack(ctx) })
+}
+
+// Suspend makes the lease count as run out, so that nothing more is acknowledged. The renewals go on. The caller then
+// calls Resume or Offer.
+func (h *Holder) Suspend() { h.update(func(*Status) { h.paused.Store(true) }) }
+
+// Resume ends Suspend.
+func (h *Holder) Resume() { h.update(func(s *Status) { s.Trouble = nil; h.paused.Store(false) }) }
+
+// Offer gives a suspended lease back, so that another machine can take over at once. If none has done so after
+// patience, the next renewal takes the lease again, and resumes it.
+func (h *Holder) Offer(patience time.Duration) {
+	until := time.Now().Add(patience)
+	h.offer.Store(&until)
+	h.wake()
 }
 
 func (h *Holder) now() Moment {
@@ -151,6 +173,9 @@ func (h *Holder) update(change func(*Status)) Status {
 	if t := h.term.Load(); t != nil && s.Lost == nil {
 		s.Left, s.Lapsed = min(max(0, t.Length-t.Age(now)), t.Length), !t.Holds(now)
 	}
+	if h.paused.Load() && s.Lost == nil {
+		s.Left, s.Lapsed, s.Trouble = 0, true, cmp.Or(s.Trouble, ErrSuspended)
+	}
 	if s.Lapsed != before.Lapsed || (s.Lost == nil) != (before.Lost == nil) {
 		h.changed.Advance(h.changed.At() + 1)
 	}
@@ -166,7 +191,7 @@ func (h *Holder) Changed() *mark.Mark { return &h.changed }
 // Holds reports whether the owner may acknowledge. If it may not and err is nil, another call is worthwhile once
 // Changed has counted up.
 func (h *Holder) Holds() (ok bool, err error) {
-	if t := h.term.Load(); !h.lost.Load() && (t == nil || t.Holds(h.now())) {
+	if t := h.term.Load(); !h.lost.Load() && !h.paused.Load() && (t == nil || t.Holds(h.now())) {
 		return true, nil
 	}
 	switch s := h.Status(); {
@@ -183,6 +208,10 @@ func (h *Holder) Holds() (ok bool, err error) {
 // on.
 func (h *Holder) Closing() {
 	h.closing.Store(true)
+	h.wake()
+}
+
+func (h *Holder) wake() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.changed.Advance(h.changed.At() + 1)
@@ -212,18 +241,27 @@ func (h *Holder) renew(ctx context.Context) {
 	case <-ctx.Done():
 	}
 	disk := diskWatch{look: h.cfg.Disk, patience: h.cfg.Lease.Length}
-	for ctx.Err() == nil && !h.lost.Load() {
+	for given := (*time.Time)(nil); ctx.Err() == nil && !h.lost.Load(); {
 		changed := h.changed.At() // an append may be the first to see that the wall clock has jumped
-		if due := h.term.Load().Due(h.now()); due > 0 {
+		offer := h.offer.Load()
+		if due := h.term.Load().Due(h.now()); due > 0 && offer == nil {
 			sleep(ctx, due, h.changed.Reached(changed+1))
 			continue
 		}
 		next := time.Now().Add(min(time.Second, h.cfg.Lease.Length/12))
 		err := disk.trouble()
-		if err == nil {
-			err = h.bucket.Renew(ctx)
-		} else {
+		switch waits := offer != nil && time.Now().Before(*offer); {
+		case waits && offer != given:
+			if err = h.bucket.GiveBack(ctx); err == nil {
+				given = offer
+			}
+		case waits, err != nil:
 			err = cmp.Or(h.bucket.Replaced(ctx), err)
+		default: // only a renewal proves that no machine has accepted an offer, or still can
+			if err = h.bucket.Renew(ctx); err == nil && offer != nil {
+				h.offer.Store(nil)
+				h.Resume()
+			}
 		}
 		if errors.Is(err, cold.ErrFenced) {
 			h.Lose(err)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 
@@ -62,7 +63,7 @@ func (s *shared) told() *catalog.Catalog {
 // InBucket returns a record up to which all records of a stream from seq on are known to be in the bucket. It returns 0
 // if record seq is not. An object that was found missing or damaged does not count.
 func (m *Mover) InBucket(ordinal uint32, seq uint64) (last uint64) {
-	if m.told() == nil {
+	if m.told() == nil || m.Bucket.Head.State().Gone {
 		return 0
 	}
 	if first, last := m.Tail.Has(ordinal); first <= seq && seq <= last {
@@ -77,8 +78,34 @@ func (m *Mover) InBucket(ordinal uint32, seq uint64) (last uint64) {
 	return last
 }
 
-// NewestInBucket returns the newest record of a stream that is known to be in the bucket, 0 for none.
+// Pending returns the first record of a stream that no uploaded pack has and that a later upload may still bring, as
+// far as the head knows of it. An upload skips a file that the disk fails to read, so later records may be in the
+// bucket already. The result is math.MaxUint64 if there is no such record.
+func (m *Mover) Pending(ordinal uint32) uint64 {
+	if told := m.told(); told != nil {
+		return told.FirstNotUploaded(ordinal)
+	}
+	return math.MaxUint64
+}
+
+// NewestInBucket returns the newest record of a stream that is known to be in the bucket, and that follows no record
+// that is still to be uploaded. It returns 0 for none.
 func (m *Mover) NewestInBucket(ordinal uint32) uint64 {
+	if m.Bucket.Head.State().Gone {
+		return 0
+	}
+	newest := m.newestUploaded(ordinal)
+	for seq := m.Pending(ordinal); seq <= newest; {
+		last := m.InBucket(ordinal, seq)
+		if last == 0 {
+			return seq - 1
+		}
+		seq = last + 1
+	}
+	return newest
+}
+
+func (m *Mover) newestUploaded(ordinal uint32) uint64 {
 	_, last := m.Tail.Has(ordinal)
 	if told := m.told(); told != nil {
 		s, _ := told.ByOrdinal(ordinal)

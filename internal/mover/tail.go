@@ -24,6 +24,9 @@ func (m *Mover) Flush(ctx context.Context) error {
 		m.Bucket.Packs.RetrySoon()
 	}
 	err := m.Journal.Here()
+	if err == nil && m.Bucket.Head.State().Gone { // even with nothing to put, the records are not in the bucket
+		_, err = m.Bucket.Head.Look(ctx)
+	}
 	if err == nil {
 		err = m.Tail.Flush(ctx, open)
 	}

@@ -49,7 +49,7 @@ var (
 // Bucket is the head of a bucket and the snapshots it refers to. Claim, Take, TakeOver, Holds, HasSnapshot,
 // ShipDecisions and ShipSnapshot are for one goroutine at a time; the other methods for any.
 type Bucket struct {
-	objects object.Store
+	objects *objects
 	random  func() uint64
 	taker   [16]byte
 	tenancy Tenancy
@@ -84,6 +84,7 @@ type State struct {
 	Head    Head     // the head that tells of the decisions up to Shipped; it must not be changed
 	Chain   Chain    // of the last head that was seen, also in a bucket that is to be adopted
 	Fenced  error    // is ErrFenced once another life has taken the bucket
+	Gone    bool     // this life has taken the bucket, and its head has disappeared since
 	Old     int      // snapshots that are no longer needed and not deleted yet
 	Delete  error    // why the last delete of one failed, nil after a success
 	Missing []uint64 // packs whose uploads were shipped and whose objects are missing
@@ -98,10 +99,11 @@ type State struct {
 
 // NewBucket returns a bucket that has not been looked at. The values of random must not repeat from life to life.
 func NewBucket(store object.Store, random func() uint64) *Bucket {
-	if _, paced := store.(*objects); !paced { // a server may want a pause between two puts of the head
-		store = &objects{Store: store}
+	paced, is := store.(*objects)
+	if !is { // a server may want a pause between two puts of the head
+		paced = &objects{Store: store}
 	}
-	b := &Bucket{objects: store, random: random, gone: map[SnapshotKey]bool{}}
+	b := &Bucket{objects: paced, random: random, gone: map[SnapshotKey]bool{}}
 	b.wire.token, b.wire.pending = make(chan struct{}, 1), map[uint64]func(){}
 	binary.LittleEndian.PutUint64(b.taker[:8], random())
 	binary.LittleEndian.PutUint64(b.taker[8:], random()|1) // zero is none
@@ -124,6 +126,7 @@ func (b *Bucket) Look(ctx context.Context) (Head, error) {
 func (b *Bucket) look(ctx context.Context) (h Head, version string, err error) {
 	once := func(ctx context.Context) error { h, version, err = b.lookOnce(ctx); return err }
 	err = reread(func() error { return b.promptly(ctx, once) })
+	b.noteHead(&h, err)
 	return h, version, err
 }
 
@@ -244,6 +247,11 @@ func (b *Bucket) land(ctx context.Context, next Head) error {
 	if err := b.catchUp(); err != nil {
 		return err
 	}
+	release, err := b.succeed(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
 	if next.Serial, next.Lease = b.head.Serial, b.tenancy.Lease; b.taken {
 		next.Missing = slices.Clone(b.missing)
 		if !b.untold {
@@ -275,6 +283,8 @@ func (b *Bucket) resolve(ctx context.Context, serial uint64, put error) error {
 	case h.Taker == b.taker && h.Serial == serial:
 		b.adopt(h, version)
 		return nil
+	case version == b.version && object.Refused(put): // the condition holds, so another try may pass
+		return fmt.Errorf("write the head of the bucket: %w: %w", object.ErrUnavailable, put)
 	case version == b.version:
 		return fmt.Errorf("write the head of the bucket: %w", put)
 	case h.Taker == b.taker:

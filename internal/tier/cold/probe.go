@@ -44,6 +44,7 @@ func (t *Tier) Probe(ctx context.Context) (found string, err error) {
 		return "", fmt.Errorf("probe the bucket: %w", err)
 	case p.Consistent():
 		t.objects.sumless.Store(!p.Checksum)
+		t.objects.matchesAbsent.Store(p.MatchesAbsent)
 		if p.MarksCount || !p.Delete {
 			t.loosen() // deleted objects keep their keys, or the probe could not tell
 		}
@@ -125,6 +126,8 @@ type objects struct {
 	turns   turns
 	expires func(key string, at time.Time) // see Config; may be nil
 	told    sync.Once
+
+	matchesAbsent atomic.Bool // set by Probe: a put with IfMatch succeeds although the object is gone
 }
 
 // Put implements object.Store.

@@ -23,6 +23,9 @@ var ErrAlive = fmt.Errorf("%w: the head has changed since it was last seen", Err
 type Tenancy struct {
 	Lease    Lease // stands in every head that this life puts
 	Replaces *Head // if not nil, the bucket is taken only by replacing this very head
+	// Succeeds is the bucket with which this machine has restored the store. It renews the lease until this life has put
+	// its first head. It may be nil.
+	Succeeds *Bucket
 
 	// Putting is called when a put of the head begins. Its result is called once that put is known to have succeeded.
 	Putting func() (landed func())
@@ -76,6 +79,13 @@ func (b *Bucket) Under(t Tenancy) { b.tenancy = t }
 // Is reports whether two heads come from the same put.
 func (h *Head) Is(other *Head) bool { return h.Taker == other.Taker && h.Serial == other.Serial }
 
+// renews reports whether two heads differ in nothing but their serials.
+func (h *Head) renews(other *Head) bool {
+	same := *h
+	same.Serial = other.Serial
+	return bytes.Equal(same.Encode(nil), other.Encode(nil))
+}
+
 // putHead gives next its serial, and puts it over the head with that version. The caller holds the token.
 func (b *Bucket) putHead(ctx context.Context, next *Head, version string) (info object.Info, err error) {
 	w := &b.wire
@@ -87,10 +97,50 @@ func (b *Bucket) putHead(ctx context.Context, next *Head, version string) (info 
 	}
 	err = b.promptly(ctx, func(ctx context.Context) (err error) {
 		condition := object.PutOptions{IfAbsent: version == "", IfMatch: version}
+		if version != "" && b.objects.matchesAbsent.Load() { // the put would hide that the bucket was emptied
+			if _, err := b.objects.Head(ctx, headKey); errors.Is(err, object.ErrNotFound) {
+				return &object.Error{Op: "put", Key: headKey, Kind: object.ErrChanged}
+			} else if err != nil {
+				return err
+			}
+		}
 		info, err = b.objects.Put(ctx, headKey, object.Bytes(next.Encode(nil)), condition)
 		return err
 	})
+	if err == nil {
+		b.noteHead(next, nil)
+	}
 	return info, err
+}
+
+// noteHead sets State.Gone from a read of the head, once the bucket is taken. Other failures say nothing about it.
+func (b *Bucket) noteHead(h *Head, err error) {
+	var refusal *object.Error
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch s := &b.mu.state; {
+	case s.Claim == 0:
+	case errors.Is(err, ErrNoHead), errors.As(err, &refusal) && refusal.Code == "NoSuchBucket":
+		s.Gone = true
+	case err == nil:
+		s.Gone = h.Store != s.Head.Store
+	}
+}
+
+// succeed keeps Tenancy.Succeeds from renewing until release is called, and continues from its newest head. Otherwise
+// its renewals could overtake every attempt to take the bucket.
+func (b *Bucket) succeed(ctx context.Context) (release func(), err error) {
+	before := b.tenancy.Succeeds
+	if before == nil || b.taken {
+		return func() {}, nil
+	}
+	if err := before.wire.acquire(ctx); err != nil {
+		return nil, err
+	}
+	if w := &before.wire; b.head.Taker == before.taker && w.head.Serial > b.head.Serial {
+		b.head.Serial, b.version = w.head.Serial, w.version // a renewal changes nothing else
+	}
+	return before.wire.release, nil
 }
 
 // promptly makes a request for the head. With a lease it waits for half of the lease at most, so that a request that
@@ -115,9 +165,7 @@ func (b *Bucket) catchUp() error {
 	if err := b.fenced(); err != nil || !b.taken || b.wire.version == b.version {
 		return err
 	}
-	renewed := b.head
-	renewed.Serial = b.wire.head.Serial
-	same := bytes.Equal(renewed.Encode(nil), b.wire.head.Encode(nil))
+	same := b.head.renews(&b.wire.head)
 	if b.adopt(b.wire.head, b.wire.version); !same {
 		return errMoved
 	}
@@ -175,6 +223,10 @@ func (b *Bucket) putOnceMore(ctx context.Context, givenBack bool) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("renew the lease: %w; and look at the head: %w", put, err)
+	case h.Serial <= w.head.Serial && version != w.version && errors.Is(put, object.ErrChanged) && h.renews(&w.head):
+		// The head is still this life's, under another version: the server or a person has rewritten the object.
+		w.landed(&w.head, version)
+		return errMoved
 	case h.Store == next.Store && h.Serial <= w.head.Serial: // the put has not arrived, or the answer is an old one
 		return fmt.Errorf("renew the lease: %w", put)
 	case h.Taker != b.taker:
