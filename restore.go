@@ -13,6 +13,7 @@ import (
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/segment"
 	"github.com/aof2/aof/internal/shipped"
 	"github.com/aof2/aof/internal/tail"
@@ -138,8 +139,10 @@ type restore struct {
 	result  Restored
 
 	// For the takeover of a machine with a lease; otherwise nil.
-	leased *cold.Bucket                             // takes the bucket
-	vacate func(*cold.Head, *catalog.Catalog) error // is called before the directory is changed
+	leased   *cold.Bucket                             // takes the bucket
+	vacate   func(*cold.Head, *catalog.Catalog) error // is called before the directory is changed
+	fits     func(*tail.Listing) error                // says why the machine has no room for the tail
+	fileSize int64                                    // of the machine's hot files; 0 keeps the files of the former owner
 }
 
 // foresee reports what run would do if it began now.
@@ -257,7 +260,8 @@ func (r *restore) refill(ctx context.Context, chain cold.Chain, sequel *tail.Seq
 	return nil
 }
 
-// readTail adds the pieces of a chain to sequel, and their frames to add. It returns the end of the chain.
+// readTail adds the pieces of a chain to sequel, and their frames to add, with a number for the hot file that is to
+// hold them. It returns the end of the chain.
 func (r *restore) readTail(
 	ctx context.Context, chain cold.Chain, sequel *tail.Sequel, add func(uint64, *segment.Frame, []byte) error,
 ) (end uint64, err error) {
@@ -267,8 +271,14 @@ func (r *restore) readTail(
 		return 0, err
 	}
 	var unfit error
+	var from, file uint64
+	var size int64
 	end, err = bucket.Read(ctx, listing, func(p *tail.Piece) error {
-		unfit = sequel.Add(p, func(fr *segment.Frame, frame []byte) error { return add(p.File, fr, frame) })
+		// A file may end after any piece, because pieces hold whole rounds.
+		if size += int64(len(p.Frames)); p.File != from || r.fileSize > 0 && size > r.fileSize {
+			from, file, size = p.File, file+1, int64(len(p.Frames))
+		}
+		unfit = sequel.Add(p, func(fr *segment.Frame, frame []byte) error { return add(file, fr, frame) })
 		return unfit
 	})
 	if unfit == nil && (errors.Is(err, cold.ErrDamaged) || errors.As(err, new(*tail.AbsentError))) {
@@ -285,6 +295,9 @@ func (r *restore) judgeTail(ctx context.Context, chain cold.Chain) error {
 	listing, err := r.source.Tail().List(ctx, chain)
 	if hole := listing.Hole(); err == nil && hole != 0 {
 		return r.lacksTail(listing, hole)
+	}
+	if err == nil && r.fits != nil {
+		err = r.fits(listing)
 	}
 	return err
 }
@@ -364,17 +377,23 @@ func (r *restore) restored(h *cold.Head, k *shipped.Known) (*catalog.Catalog, er
 // compare holds what is in the bucket against what the catalog needs.
 func (r *restore) compare(ctx context.Context, c *catalog.Catalog) error {
 	r.result = Restored{}
+	var needed []cold.Known
+	var others []string // packs that are about to be dropped, or whose upload was not finished
+	for p := range c.Packs() {
+		if p.LiveSegments == 0 || !p.Uploaded {
+			others = append(others, cold.Key(p.Claim, p.Pack))
+		} else {
+			needed = append(needed, cold.Known{Known: packs.Known{ID: p.Pack, Size: p.Size}, Claim: p.Claim})
+		}
+	}
 	var sizes map[string]int64
-	err := r.source.Patiently(ctx, func() (err error) { sizes, err = cold.Sizes(ctx, r.objects); return err })
+	err := r.source.Patiently(ctx, func() (err error) { sizes, err = cold.Sizes(ctx, r.objects, needed...); return err })
 	if err != nil {
 		return err
 	}
-	for p := range c.Packs() {
-		key := cold.Key(p.Claim, p.Pack)
-		has, there := sizes[key]
-		delete(sizes, key)
-		switch {
-		case p.LiveSegments == 0, !p.Uploaded: // it is about to be dropped, or its upload was not finished
+	for _, p := range needed {
+		key := cold.Key(p.Claim, p.ID)
+		switch has, there := sizes[key]; {
 		case !there:
 			r.result.Missing = append(r.result.Missing, MissingObject{Key: key, Want: p.Size, Has: -1})
 		case has != p.Size:
@@ -383,6 +402,10 @@ func (r *restore) compare(ctx context.Context, c *catalog.Catalog) error {
 			r.result.Packs++
 			r.result.Bytes += has
 		}
+		delete(sizes, key)
+	}
+	for _, key := range others {
+		delete(sizes, key)
 	}
 	for o := range c.Retired() {
 		delete(sizes, cold.Key(o.Claim, o.Pack))
@@ -391,7 +414,8 @@ func (r *restore) compare(ctx context.Context, c *catalog.Catalog) error {
 		r.result.Unknown++
 		r.result.UnknownBytes += size
 	}
-	if len(r.result.Missing) > 0 && !r.opts.Incomplete {
+	// A failover goes on without missing packs: their records are listed as missing, and nothing is given up.
+	if len(r.result.Missing) > 0 && !r.opts.Incomplete && r.fits == nil {
 		return &MissingError{Objects: r.result.Missing}
 	}
 	return nil

@@ -20,15 +20,16 @@ import (
 // leading is the part of a store that holds its lease. The methods that Open and Close call do nothing if it is nil.
 type leading struct {
 	store     *Store
-	replaces  *cold.Head // see cold.Tenancy
+	replaces  *cold.Head   // see cold.Tenancy
+	succeeds  *cold.Bucket // likewise
 	took      takeover
 	holder    *lease.Holder
 	confirmer *lease.Confirmer
 	serves    atomic.Bool // Open has returned the store
 
-	roster *lease.Roster
-	cancel context.CancelFunc // ends the reading of the roster
-	reader sync.WaitGroup
+	roster   *lease.Roster
+	cancel   context.CancelFunc // ends the goroutines of watch
+	watchers sync.WaitGroup
 
 	drains  bool  // Close was called
 	lacking error // why the bucket may lack something after drain
@@ -58,11 +59,26 @@ func (l *leading) lead(ctx context.Context, s *Store) error {
 	return nil
 }
 
-// readRoster begins to read which machines follow.
-func (l *leading) readRoster() {
+// watch starts the goroutines of a leader that serves: it reads which machines follow, and watches its disk.
+func (l *leading) watch() {
 	var ctx context.Context
 	ctx, l.cancel = context.WithCancel(context.Background())
-	l.reader.Go(func() { l.roster.Run(ctx) })
+	l.watchers.Go(func() { l.roster.Run(ctx) })
+	l.watchers.Go(func() {
+		l.recordReplaced(ctx)
+		l.handOverWhileFull(ctx)
+	})
+}
+
+// recordReplaced renews the record of replaced leaders under the present claim, so that a successor trusts it.
+func (l *leading) recordReplaced(ctx context.Context) {
+	b := l.store.uploads.mover.Bucket
+	if replaced := b.Home.Untold().All(); replaced != nil {
+		_ = lease.Amend(ctx, l.store.opts.Cold, func(h *lease.History) bool { // see candidate.replaced
+			h.Claim, h.Replaced = b.Head.State().Claim, replaced
+			return true
+		})
+	}
 }
 
 // keep puts journal and bucket under the lease, before the journal starts.
@@ -72,8 +88,8 @@ func (l *leading) keep(b *mover.Bucket) {
 	}
 	s := l.store
 	l.holder = lease.Hold(b.Head, lease.Config{
-		Lease: s.opts.lease(), Replaces: l.replaces, Now: s.opts.Now, Lost: s.journal.Depose, Tell: l.tell,
-		Disk: s.journal.Disk,
+		Lease: s.opts.lease(), Replaces: l.replaces, Succeeds: l.succeeds, Now: s.opts.Now,
+		Lost: s.journal.Depose, Tell: l.tell, Disk: s.journal.Disk,
 	})
 	b.Lease = l.holder
 	s.journal.Under(l.holder)
@@ -140,6 +156,8 @@ func (l *leading) tell(now lease.Status) {
 	case !l.serves.Load():
 	case now.Lost != nil:
 		s.events.emit(Event{Kind: EventFenced, Err: translate(now.Lost)})
+	case now.Lapsed && errors.Is(now.Trouble, lease.ErrSuspended):
+		s.events.emit(Event{Kind: EventLapsed, Err: fmt.Errorf("%w: %w", ErrFull, now.Trouble)})
 	case now.Lapsed:
 		why := cmp.Or(now.Trouble, errors.New("the bucket has not answered in time, or this machine has slept"))
 		s.events.emit(Event{Kind: EventLapsed, Err: fmt.Errorf(
@@ -173,8 +191,7 @@ func (l *leading) turn() Turn {
 	return t
 }
 
-// drain refuses further appends, and uploads the accepted ones. The tail takes them in one put, and a follower has the
-// rest of it already. Packs could take seconds, in which no machine takes appends.
+// drain refuses further appends, and uploads the accepted ones.
 func (l *leading) drain() {
 	if l == nil || l.holder.Status().Lost != nil {
 		return
@@ -183,13 +200,7 @@ func (l *leading) drain() {
 	s.journal.RefuseCallers()
 	ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
 	defer cancel()
-	if l.drains, l.lacking = true, translate(s.journal.WaitAccepted(ctx)); l.lacking != nil {
-		return
-	}
-	if err := s.uploads.mover.Flush(ctx); err != nil {
-		passed, err := s.uploads.all(ctx)
-		l.lacking = errors.Join(append(passed, err)...)
-	}
+	l.drains, l.lacking = true, l.uploadAccepted(ctx)
 }
 
 // closing ends the waits for the lease, which would keep the store's goroutines from ending.
@@ -209,7 +220,7 @@ func (l *leading) stop(durable bool) {
 	l.holder.Stop()
 	if l.cancel != nil {
 		l.cancel()
-		l.reader.Wait()
+		l.watchers.Wait()
 	}
 	if !l.drains || l.holder.Status().Lost != nil {
 		return

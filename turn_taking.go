@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/aof2/aof/internal/backup"
@@ -105,17 +107,16 @@ func (c *candidate) getReady(ctx context.Context, head *cold.Head, stand standin
 		}
 	}
 	c.kept.look(ctx, c, head)
-	return c.fit(ctx)
+	if err := c.fit(ctx); err != nil || stand == aCopy || head.Lease.Length == 0 || head.LastSeq() == 0 {
+		return err
+	}
+	return c.rehearse(ctx, head)
 }
-
-// leastFree is less than any store needs to begin.
-const leastFree = 1 << 20
 
 // fit says why this machine could not take over: its disk is full, or it cannot rely on the bucket.
 func (c *candidate) fit(ctx context.Context) error {
-	empty := c.holds == nil || c.holds.Store == [16]byte{} // a store that is cleared leaves room
-	if u, err := c.fs.Usage(); err == nil && empty && (u.Free < leastFree || u.NoNames) {
-		return fmt.Errorf("%w: the disk has no room for the store: %w", ErrFull, fsys.ErrNoSpace)
+	if err := c.hasRoom(0); err != nil {
+		return err
 	}
 	return c.probe(ctx)
 }
@@ -159,18 +160,15 @@ func (c *candidate) vacate(ctx context.Context, theirs winner) error {
 	return err
 }
 
-// takeOver takes the bucket by replacing head, and restores the store into the directory. It renews the lease while
-// that lasts. A crash leaves a directory without a store, one that was left behind, or one that is at home.
+// takeOver takes the bucket by replacing head, and restores the store into the directory. It leaves the renewals of
+// the lease running for the store that opens next. A crash leaves a directory without a store, one that was left
+// behind, or one that is at home.
 func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 	if err := c.fit(ctx); err != nil {
 		return err
 	}
-	fsy := fsys.Guard(c.fs, c.lock)
-	if c.follower != nil {
-		c.source.Held = c.follower.life.Load().view.bucket.Held(head)
-		defer func() { c.source.Held = nil }()
-	}
-	r := &restore{newDir: newDir{fs: fsy}, objects: c.opts.Cold, random: c.random, source: c.source}
+	r, done := c.newRestore(head)
+	defer done()
 	k, err := r.judge(ctx, head) // a bucket that cannot be restored from stays with its owner
 	if err != nil {
 		if c.hasMoved(ctx, head) { // its owner may have deleted the objects of this head
@@ -182,7 +180,10 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 	// A machine whose failover has failed also gives the lease back, but it has never led.
 	handedOver := head.Lease.GivenBack && k.Catalog.Claim() == head.Claim
 	r.leased = cold.NewBucket(c.opts.Cold, c.random)
-	holder := lease.Hold(r.leased, lease.Config{Lease: c.opts.lease(), Replaces: head, Now: c.opts.Now})
+	renewals := &interim{bucket: r.leased}
+	renewals.holder = lease.Hold(r.leased, lease.Config{
+		Lease: c.opts.lease(), Replaces: head, Now: c.opts.Now, Disk: renewals.overdue,
+	})
 	r.vacate = func(taken *cold.Head, theirs *catalog.Catalog) error {
 		if c.holds.Store == taken.Store { // the records of the tail are not kept a second time
 			sequel := &tail.Sequel{Catalog: theirs, Gaps: tail.NewGaps(theirs)}
@@ -194,28 +195,75 @@ func (c *candidate) takeOver(ctx context.Context, head *cold.Head) error {
 				return err
 			}
 			theirs.EndAt(max(taken.Reach, sequel.Place))
+			for _, o := range r.result.Missing { // this directory may have the last copy
+				theirs.NoteGone(idIn(o.Key))
+			}
 		}
 		if err := c.vacate(ctx, winner{catalog: theirs, store: head.Store, name: head.Lease.Name}); err != nil {
 			return err
 		}
 		c.kept.hear(ctx, c, winner{catalog: theirs, store: head.Store})
 		c.holds, c.past = nil, suspicions{}
-		untold := notes.Untold{From: max(k.Catalog.Claim(), 1), Before: taken.Claim, At: c.opts.Now()}
-		return notes.Settle(fsy, c.opts.Now, untold)
+		return notes.Settle(r.fs, c.opts.Now, c.replaced(ctx, k.Catalog, taken.Claim))
 	}
-	holder.Start()
+	renewals.holder.Start()
 	err = r.fill(ctx, *head, k)
-	holder.Stop()
 	if err == nil {
 		c.took = takeover{c.opts.Now(), head.Lease}
 		c.took.from.GivenBack = handedOver
-	} else if r.leased.State().Claim != 0 { // other machines get the first chance
+		c.interim = renewals
+		renewals.restored.Store(new(time.Now()))
+		return nil
+	}
+	if renewals.holder.Stop(); r.leased.State().Claim != 0 { // other machines get the first chance
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		_ = holder.GiveBack(limited) // otherwise the lease runs out
+		_ = renewals.holder.GiveBack(limited) // otherwise the lease runs out
 		c.again = time.Now().Add(min(c.opts.Lease, time.Minute) + 2*triesAgain)
 	}
 	return err
+}
+
+// replaced returns the leaders whose unknown objects the new store may delete, and records them in the bucket for the
+// next failover. was is the catalog of the last leader.
+func (c *candidate) replaced(ctx context.Context, was *catalog.Catalog, claim uint64) notes.Untold {
+	u := notes.Untold{From: max(was.Claim(), 1), Before: claim, At: c.opts.Now()}
+	_ = lease.Amend(ctx, c.opts.Cold, func(h *lease.History) bool { // if it fails, Forget names such objects
+		// After a restore or an adoption, unknown objects of earlier leaders may be last copies.
+		if u.Has(h.Claim) || slices.ContainsFunc(was.Terms(), func(t catalog.Term) bool { return t.Claim == h.Claim }) {
+			u.Earlier = h.Replaced
+		}
+		h.Claim, h.Replaced = claim, u.All()
+		return true
+	})
+	return u
+}
+
+// interim renews the lease of a failover until the restored store has taken the bucket itself. Before that, the store
+// reads its directory and probes the bucket, which can take longer than the lease.
+type interim struct {
+	bucket   *cold.Bucket
+	holder   *lease.Holder
+	restored atomic.Pointer[time.Time]
+}
+
+// opensWithin is how long a restored store may take to open before another machine gets its chance.
+const opensWithin = 2 * time.Minute
+
+// overdue is the lease.Config.Disk of the holder.
+func (i *interim) overdue() (uint64, error) {
+	if at := i.restored.Load(); at != nil && time.Since(*at) > opensWithin {
+		return 0, errors.New("the restored store has not opened in time")
+	}
+	return 0, nil
+}
+
+// endInterim ends the renewals of the last failover, if they still run.
+func (c *candidate) endInterim() {
+	if c.interim != nil {
+		c.interim.holder.Stop()
+		c.interim = nil
+	}
 }
 
 // hasMoved reports whether the bucket is known to have another head by now.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -32,6 +33,8 @@ type candidate struct {
 	zero      time.Time // of the steady clock
 	watch     lease.Watch
 	kept      keptWatch
+	rehearsed rehearsal
+	interim   *interim // set between a restore and the first attempt to lead
 
 	holds    *holding   // nil until the directory is read, and after it has changed
 	past     suspicions // of that directory
@@ -75,6 +78,7 @@ func newCandidate(dir string, o *Options, at site, events *eventFeed) *candidate
 // await returns the open store when it is this machine's turn. After an error it may be called again.
 func (c *candidate) await(ctx context.Context) (*Store, error) {
 	defer c.announcer.Withdraw()
+	defer c.endInterim()
 	for {
 		s, pause, err := c.step(ctx)
 		if err == nil { // a directory whose settings were refused has joined no pair
@@ -118,7 +122,7 @@ func (c *candidate) step(ctx context.Context) (s *Store, pause time.Duration, er
 		return nil, 0, nil
 	case errors.Is(err, cold.ErrNoHead) && !c.seen:
 		return c.lead(ctx, nil)
-	case err != nil && !c.seen && !errors.Is(err, object.ErrUnavailable):
+	case err != nil && !c.seen && !mayPass(err):
 		return nil, 0, err
 	case err != nil:
 		c.say(c.leader(), translate(err))
@@ -135,6 +139,9 @@ func (c *candidate) act(ctx context.Context, head *cold.Head) (s *Store, pause t
 	stand, err := c.holds.stand(head, c.opts, c.past)
 	if err != nil {
 		return nil, 0, err
+	}
+	if stand != atHome {
+		c.endInterim()
 	}
 	if len(c.asked) > 0 && stand != atHome && c.watch.Alive() {
 		c.answer(fmt.Errorf("%w: %s is alive: it changed the head of the bucket %v ago", ErrFenced,
@@ -193,6 +200,10 @@ func (c *candidate) lead(ctx context.Context, replaces *cold.Head) (*Store, time
 	if replaces != nil {
 		l.took = takeover{c.opts.Now(), replaces.Lease}
 	}
+	if c.interim != nil {
+		l.succeeds = c.interim.bucket
+		defer c.endInterim() // after a failure, other machines get their chance too
+	}
 	c.past.copied = replaces != nil // an attempt writes into the directory that it is at home
 	s := newStore(c.dir, c.opts, c.site)
 	s.events, c.holds = c.events, nil
@@ -200,14 +211,14 @@ func (c *candidate) lead(ctx context.Context, replaces *cold.Head) (*Store, time
 	switch {
 	case err == nil:
 		c.announcer.Withdraw() // first, or this machine would pass for its own follower
-		l.readRoster()
+		l.watch()
 		return s, 0, nil
 	case errors.Is(err, cold.ErrAlive), errors.Is(err, cold.ErrOtherStore):
 		return nil, c.jitter(triesAgain / 10), nil
 	case errors.Is(err, cold.ErrFenced), errors.Is(err, lease.ErrLost) && !errors.Is(err, cold.ErrNoHead):
 		c.past.outdated = true
 		return nil, c.jitter(triesAgain / 10), nil
-	case errors.Is(err, object.ErrUnavailable):
+	case mayPass(err):
 		c.failures = 0
 	case errors.Is(err, object.ErrDenied), !errors.Is(err, cold.ErrUnavailable), c.failures == mostFailures:
 		c.failures = 0
@@ -218,6 +229,14 @@ func (c *candidate) lead(ctx context.Context, replaces *cold.Head) (*Store, time
 	c.say(c.leader(), translate(err))
 	c.answer(translate(err))
 	return nil, c.jitter(triesAgain), nil
+}
+
+// mayPass reports whether an error of the bucket can end without anybody's help. Besides outages, that is true of
+// credentials that are being refreshed, and of a clock that is not set yet after a boot.
+func mayPass(err error) bool {
+	var refusal *object.Error
+	return errors.Is(err, object.ErrUnavailable) || errors.As(err, &refusal) &&
+		slices.Contains([]string{"ExpiredToken", "TokenRefreshRequired", "RequestTimeTooSkewed"}, refusal.Code)
 }
 
 // nameIn names the owner of a bucket for a message.

@@ -17,12 +17,13 @@ type Parting struct {
 	place        uint64 // the other history has none of our records from this place on
 	packed       uint64 // the other history has its records up to this place in packs
 	streams      map[uint32]*Stream
+	missing      []catalog.Range // the records that the other history knows of and has lost
 }
 
 // Part finds where two histories of a store part. reach is a place up to which the directory has uploaded all records.
 func Part(ours, theirs *catalog.Catalog, reach uint64) *Parting {
 	p := &Parting{ours: ours, theirs: theirs, packed: theirs.LastPacked(), streams: map[uint32]*Stream{}}
-	p.place = p.partsAt(reach)
+	p.place, p.missing = p.partsAt(reach), theirs.Unsaved()
 	for s := range ours.Unsorted() {
 		t, known := theirs.ByOrdinal(s.Ordinal)
 		same := known && sameStream(&s, &t)
@@ -96,14 +97,31 @@ func (p *Parting) Start(ordinal uint32) uint64 {
 		if p.ours.PlacesIn(g.Pack).Last >= p.place || !p.has(ordinal, start, g.Last) {
 			break
 		}
+		if p.lost(ordinal, start, g.Last) && p.onDisk(&s, g) { // this may be the last copy
+			break
+		}
 		start = g.Last + 1
 	}
 	return start
 }
 
-// lacks reports whether the other history never had a record.
+// lost reports whether the other history has lost one of the records first to last, as with a missing pack.
+func (p *Parting) lost(ordinal uint32, first, last uint64) bool {
+	at := sort.Search(len(p.missing), func(i int) bool {
+		m := p.missing[i]
+		return m.Ordinal > ordinal || m.Ordinal == ordinal && m.Last >= first
+	})
+	return at < len(p.missing) && p.missing[at].Ordinal == ordinal && p.missing[at].First <= last
+}
+
+// onDisk reports whether the directory has a segment in a local pack or in a hot file.
+func (p *Parting) onDisk(s *catalog.StreamState, g catalog.PackRun) bool {
+	return !p.ours.Location(g.Pack).Evicted || len(s.Runs) > 0 && s.Runs[0].First <= g.Last
+}
+
+// lacks reports whether the other history never had a record, or has lost it.
 func (p *Parting) lacks(ordinal uint32, seq, place uint64) bool {
-	return place >= p.place || place <= p.packed && !p.has(ordinal, seq, seq)
+	return place >= p.place || place <= p.packed && (!p.has(ordinal, seq, seq) || p.lost(ordinal, seq, seq))
 }
 
 // See notes a record of the directory. The records of a stream come in their order.
