@@ -66,7 +66,8 @@ func (w *Writer) sweep(ctx context.Context, empties bool) (left Left, err error)
 	}
 	var all []cold.Listed
 	err = w.packs.Patiently(ctx, func() (err error) { all, err = cold.ListTail(ctx, w.packs.Objects(), 0); return err })
-	for _, end := range []cold.Object{cold.TailObject(chain.Claim, chain.First), cold.TailObject(former.Claim, former.End)} {
+	ends := []cold.Object{cold.TailObject(chain.Claim, chain.First), cold.TailObject(former.Claim, former.End)}
+	for _, end := range ends {
 		if err == nil && empties { // other sweeps leave an unlisted object to the next one
 			all, err = w.bucket().addUnlisted(ctx, all, end)
 		}

@@ -1,15 +1,12 @@
 package pair_test
 
 import (
-	"context"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/fsys/memfs"
-	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
 )
 
@@ -89,12 +86,7 @@ func TestALeaderWithAFullDiskKeepsLeadingIfTheUploadFails(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		a, b := w.pair()
-		a.line.wrap(func(_ context.Context, op objecttest.Op, key string, do func() error) error {
-			if op == objecttest.Put && (strings.HasPrefix(key, "tail/") || strings.HasPrefix(key, "packs/")) {
-				return errCut
-			}
-			return do()
-		})
+		a.refusePuts("tail/", "packs/")
 		n := a.fillUp()
 		if b.follows(5 * time.Minute); a.handovers() > 0 {
 			w.Fatal("the lease was offered")
@@ -113,12 +105,7 @@ func TestALeaderWhoseBudgetIsUsedUpKeepsLeading(t *testing.T) {
 		a.opts.HotBudget, a.opts.WarmBudget = kit.LeastBudget, kit.LeastWarmBudget
 		a.start().leads(0).append(aof.AckBucket, "one")
 		b := w.machine("b").start()
-		a.line.wrap(func(_ context.Context, op objecttest.Op, key string, do func() error) error {
-			if op == objecttest.Put && strings.HasPrefix(key, "packs/") {
-				return errCut
-			}
-			return do()
-		})
+		a.refusePuts("packs/")
 		var err error
 		for i := uint64(0); err == nil; i++ {
 			_, err = a.stream().AppendBatch(w.Context(), kit.Batch(aof.AckBucket, kit.Noise(i, 8<<10)))

@@ -37,6 +37,16 @@ func (m *machine) appendNoise(n, size int) {
 	}
 }
 
+// refusePuts makes the machine's puts below the prefixes fail.
+func (m *machine) refusePuts(prefixes ...string) {
+	m.line.wrap(func(_ context.Context, op objecttest.Op, key string, do func() error) error {
+		if op == objecttest.Put && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) }) {
+			return errCut
+		}
+		return do()
+	})
+}
+
 func TestTheLeaseIsRenewedWhileTheNewLeaderProbesTheBucket(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
@@ -111,7 +121,8 @@ func TestAFollowerSaysBeforehandThatItCannotTakeOver(t *testing.T) {
 			inWorld(t, func(w *world) {
 				a, b := w.machine("a"), w.machine("b")
 				a.opts.HotFileSize = 16 << 20
-				c.before(a.start().leads(0).append(aof.AckBucket, "one"), b)
+				a.start().leads(0).append(aof.AckBucket, "one").refusePuts("packs/") // so that the tail stays
+				c.before(a, b)
 				b.follow()
 				pass(2 * looks)
 				kit.Expect(w, "the follower's problem", b.store.Turn().Problem, c.want)
