@@ -22,6 +22,7 @@ type leading struct {
 	store     *Store
 	replaces  *cold.Head   // see cold.Tenancy
 	succeeds  *cold.Bucket // likewise
+	probed    *cold.Tier   // see candidate
 	took      takeover
 	holder    *lease.Holder
 	confirmer *lease.Confirmer
@@ -92,6 +93,7 @@ func (l *leading) keep(b *mover.Bucket) {
 		Lost: s.journal.Depose, Tell: l.tell, Disk: s.journal.Disk,
 	})
 	b.Lease = l.holder
+	b.Packs.ProbedBy(l.probed)
 	s.journal.Under(l.holder)
 }
 

@@ -123,7 +123,7 @@ func (c *candidate) fit(ctx context.Context) error {
 
 // probe finds out whether this machine may write to the bucket and list it, and whether its server honours conditions.
 func (c *candidate) probe(ctx context.Context) error {
-	if c.probed {
+	if c.probed != nil {
 		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, probeWithin)
@@ -139,7 +139,9 @@ func (c *candidate) probe(ctx context.Context) error {
 	if errors.Is(err, object.ErrDenied) {
 		c.again = time.Now().Add(10 * triesAgain)
 	}
-	c.probed = err == nil
+	if err == nil {
+		c.probed = tier
+	}
 	return errors.Join(err, tier.Close())
 }
 
@@ -240,7 +242,7 @@ func (c *candidate) replaced(ctx context.Context, was *catalog.Catalog, claim ui
 }
 
 // interim renews the lease of a failover until the restored store has taken the bucket itself. Before that, the store
-// reads its directory and probes the bucket, which can take longer than the lease.
+// reads its directory and the journal tail, which can take longer than the lease.
 type interim struct {
 	bucket   *cold.Bucket
 	holder   *lease.Holder

@@ -39,7 +39,7 @@ type candidate struct {
 	holds    *holding   // nil until the directory is read, and after it has changed
 	past     suspicions // of that directory
 	seen     bool       // a look has shown a head
-	probed   bool       // the bucket has passed the probe
+	probed   *cold.Tier // with which the bucket has passed the probe; nil before that
 	problem  error      // why the last attempt failed: to probe, to keep records, or to take over
 	again    time.Time  // no such attempt is made before then
 	failures int        // attempts to lead, in a row, in which the bucket answered and was of no use
@@ -196,7 +196,7 @@ const mostFailures = 5
 // lead opens the store that the directory holds, or begins one. If replaces is not nil, the store takes the bucket only
 // by replacing that very head. The results are those of step.
 func (c *candidate) lead(ctx context.Context, replaces *cold.Head) (*Store, time.Duration, error) {
-	l := &leading{replaces: replaces, took: c.took}
+	l := &leading{replaces: replaces, took: c.took, probed: c.probed}
 	if replaces != nil {
 		l.took = takeover{c.opts.Now(), replaces.Lease}
 	}

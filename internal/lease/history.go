@@ -17,7 +17,7 @@ const (
 	historyWithin   = 5 * time.Second // for reading and writing it
 )
 
-// History is what the machines of a pair remember across failovers. Its object is one line of JSON, and a second line
+// History is the state that the machines of a pair keep across failovers. Its object is one line of JSON, and one line
 // with the CRC64-NVME of the first. No record depends on it, so a missing or damaged object counts as empty.
 type History struct {
 	// Claim is that of the leader that wrote Replaced. Only a successor of that leader may rely on Replaced.

@@ -47,11 +47,11 @@ func (m *machine) refusePuts(prefixes ...string) {
 	})
 }
 
-func TestTheLeaseIsRenewedWhileTheNewLeaderProbesTheBucket(t *testing.T) {
+func TestTheLeaseIsRenewedUntilTheNewLeaderServes(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		slow := func(_ context.Context, _ objecttest.Op, _ string, do func() error) error {
-			<-time.After(300 * time.Millisecond)
+			<-time.After(400 * time.Millisecond)
 			return do()
 		}
 		var all []*machine

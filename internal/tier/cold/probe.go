@@ -38,11 +38,15 @@ const (
 // If the bucket accepts bytes that do not match their checksum, its checksums are ignored from then on, and objects are
 // read back after their puts.
 func (t *Tier) Probe(ctx context.Context) (found string, err error) {
-	p, err := t.Examine(ctx)
+	p := t.inherited
+	if !p.Consistent() {
+		p, err = t.Examine(ctx)
+	}
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("probe the bucket: %w", err)
 	case p.Consistent():
+		t.probed = p
 		t.objects.sumless.Store(!p.Checksum)
 		t.objects.matchesAbsent.Store(p.MatchesAbsent)
 		if p.MarksCount || !p.Delete {
@@ -60,6 +64,14 @@ func (t *Tier) Probe(ctx context.Context) (found string, err error) {
 		err = fmt.Errorf("%w: %w", ErrUnavailable, p.Err)
 	}
 	return "", fmt.Errorf("probe the bucket: %s does not work: %w", p.Step, err)
+}
+
+// ProbedBy makes Probe use the result that another tier of this program has got for the same bucket. A follower probes
+// in advance, and a second probe would add seconds to its failover. It is called before Probe; other may be nil.
+func (t *Tier) ProbedBy(other *Tier) {
+	if other != nil {
+		t.inherited = other.probed
+	}
 }
 
 // Examine runs the probe and returns its findings. Requests are retried like those for packs. An error means that the

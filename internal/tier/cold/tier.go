@@ -107,6 +107,9 @@ type Tier struct {
 	ctx     context.Context // the tier's own lifetime
 	end     context.CancelCauseFunc
 
+	// The results of probes that have passed: this tier's, and that of ProbedBy. Only the caller of Probe uses them.
+	probed, inherited object.Probe
+
 	mu struct {
 		sync.Mutex
 		closed       bool
