@@ -46,8 +46,15 @@ func (t *Tier) Upload(ctx context.Context, k Known, data io.ReaderAt) error {
 func (t *Tier) upload(ctx context.Context, o Object, body object.Body) error {
 	key := o.Key()
 	replaces := !t.Sound(o.Pack)
-	turn, opts := retry{begin: time.Now()}, object.PutOptions{IfAbsent: !replaces}
+	turn, opts := retry{begin: time.Now()}, object.PutOptions{IfAbsent: true}
 	for marked := false; ; {
+		if replaces && opts != (object.PutOptions{}) { // a bucket policy may refuse a put without a condition
+			info, err := t.remote.head(ctx, key)
+			if err != nil && !errors.Is(err, object.ErrNotFound) {
+				return err
+			}
+			opts = object.PutOptions{IfAbsent: err != nil, IfMatch: info.Version}
+		}
 		unknown, put := t.remote.put(ctx, key, body, opts)
 		if unknown {
 			t.unanswered(o)
@@ -55,7 +62,7 @@ func (t *Tier) upload(ctx context.Context, o Object, body object.Body) error {
 		switch {
 		case put == nil && o.Pack&inTail != 0 && !t.objects.sumless.Load(): // an append may be waiting
 			return nil
-		case put == nil, errors.Is(put, object.ErrExists):
+		case put == nil, errors.Is(put, object.ErrExists), errors.Is(put, object.ErrChanged):
 		case temporary(put) && !errors.Is(put, object.ErrDenied): // the put may have taken effect
 		case errors.Is(put, object.ErrChecksum): // the put had no effect; the bytes may have been damaged in transit
 			if t.remote.again(ctx, &turn, put) == nil {
