@@ -31,7 +31,10 @@ func (s *Store) ConfirmCurrent(ctx context.Context) error {
 		return err
 	}
 	err := translate(s.leading.confirmer.Confirm(ctx, s.leading.holder))
-	if err == nil || ctxerr.Is(err) || errors.Is(err, ErrFenced) || errors.Is(err, ErrUnavailable) {
+	if err != nil && ctx.Err() != nil {
+		return ctxerr.Error(ctx)
+	}
+	if err == nil || errors.Is(err, ErrFenced) || errors.Is(err, ErrUnavailable) {
 		return err
 	}
 	return fmt.Errorf("%w: %s", ErrUnavailable, err.Error()) // no record is known to be missing or damaged

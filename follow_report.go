@@ -47,7 +47,7 @@ func unmarkDirectory(s *Store) {
 	if notes.PairMachine(s.fs) == "" {
 		return
 	}
-	if err := fsys.Guard(s.fs, s.lock).Remove(notes.PairName); err != nil {
+	if err := s.room.Remove(notes.PairName); err != nil {
 		err = fmt.Errorf("commands will still take this directory for that of a pair: %w", err)
 		s.events.emit(Event{Kind: EventFailed, Err: err})
 	}

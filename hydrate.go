@@ -180,7 +180,7 @@ func (st *Stream) verifyHere(ctx context.Context, o HydrateOptions) (harmed, err
 		case errors.Is(err, fs.ErrNotExist):
 			err = fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
-		if err != nil && s.isOnlyCopy(p) {
+		if err != nil && isOnlyCopy(s, p) {
 			harmed = errors.Join(harmed, fmt.Errorf("%w; the bucket does not have this pack yet", translate(err)))
 		}
 	}
@@ -191,7 +191,7 @@ func (st *Stream) verifyHere(ctx context.Context, o HydrateOptions) (harmed, err
 }
 
 // isOnlyCopy reports whether a pack that is needed is neither in the bucket nor in the hot file that it was cut from.
-func (s *Store) isOnlyCopy(pack uint64) (only bool) {
+func isOnlyCopy(s *Store, pack uint64) (only bool) {
 	s.ledger.Read(func(c *catalog.Catalog) {
 		f, _ := c.PackFile(pack)
 		hot, _ := c.File(f.File)

@@ -115,9 +115,9 @@ type Options struct {
 	// Name tells this machine from the others that share the bucket; "" means the name of the host. Address is where
 	// clients reach this machine, and may be empty. Each has at most 255 bytes. They are used only with a Lease.
 	Name, Address string
-	// AccessDigest returns a few characters that stand for who may use this machine, such as tokenfile.File.Digest. The
-	// leader reports a follower whose digest differs: see [Follower]. The digest is stored in the bucket, so it must not
-	// reveal a secret. The function is called about once a second, from any goroutine. It may be nil.
+	// AccessDigest returns a few characters that stand for the tokens of this machine, as does tokenfile.File.Digest.
+	// The leader reports a follower whose digest differs: see [Follower]. The digest is stored in the bucket, so it must
+	// not reveal a secret. The function is called about once a second, from any goroutine. It may be nil.
 	AccessDigest func() string
 
 	// NewBucket lets an empty bucket replace the previous one, if that was lost, is to be

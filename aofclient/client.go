@@ -24,6 +24,10 @@
 // once a second whether it leads. So a machine that hangs holds them until the other one has taken over, and at most
 // three seconds longer. An append that was on its way then has lost its answer.
 //
+// A read returns every record that was acknowledged with [aof.AckBucket] before it began, or fails: the machine first
+// confirms with the bucket that it is current. See [Options.StaleReads]. If the addresses belong to different stores,
+// calls fail with [aof.ErrInvalid]; a client that is already using one of the stores stays with it.
+//
 // A takeover may take back records that the bucket did not have. With [Options.SoleWriter] and [aof.AckBucket], an
 // append is there once if it returns no error, also across a takeover. See docs/pair.md.
 //
@@ -90,6 +94,10 @@ type Options struct {
 	// A commit takes turns with the appends to its streams, and is not sent again because of this option: see
 	// [Client.Commit]. If its receipt shows that the server has less, the next append says so.
 	SoleWriter bool
+	// StaleReads lets a client with the addresses of a pair read without the machine confirming that it is current. That
+	// saves each read a request to the bucket, and works while the bucket is unreachable. During a failover, such a read
+	// may miss records that were acknowledged before it began.
+	StaleReads bool
 	// Logger hears once when the server is not reached any more (Warn) and once when it is again (Info), however many calls and readers wait for
 	// it. It also hears when the server begins to refuse something for now, because it is busy (Warn), and of each attempt that is repeated (Debug).
 	// nil logs nothing.

@@ -41,7 +41,14 @@ func (c *Client) Commit(ctx context.Context, commit *aof.Commit) (aof.Receipt, e
 				return aof.Receipt{}, err
 			}
 		}
-		err := c.call(ctx, rq, &done)
+		var response http.Header
+		rq.take = func(res *http.Response) error { response = res.Header; return takeJSON(rq, res, &done) }
+		err := c.do(ctx, rq)
+		if err == nil && response.Get(wire.InstanceHeader) != "" {
+			for _, p := range done.Parts {
+				c.Stream(p.Stream).lane.noteOrigin(response, p.First, p.Last)
+			}
+		}
 		return receiptOf(rq, done.Parts, err)
 	})
 	if err != nil || commit.Ack != aof.AckBucket {

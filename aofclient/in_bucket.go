@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -20,10 +21,18 @@ import (
 // If the wait ends early, the error is an *aof.UnsettledError, whose Durable says whether the record is known to be
 // durable. aof.ErrInvalid: the server has no bucket, or is too old, or has not accepted such a record.
 //
-// After a takeover, seq may name another record than the one that was appended. AppendBatch with aof.AckBucket tells.
+// A restore or a failover can give seq to another record. If this Client appended the record, the wait then fails with
+// aof.ErrDiverged; after aof.AckAccepted, any restart of the server fails it with aof.ErrClosed. Read the stream before
+// you append the record again. For a record of another client, the wait is about the record that has seq now.
 func (st *Stream) WaitInBucket(ctx context.Context, seq aof.Seq) error {
 	w := &bucketWait{st: st, first: seq, last: seq}
+	var refused func()
+	w.proof, refused = st.lane.originOf(seq)
 	err := w.poll(ctx)
+	if errors.Is(err, aof.ErrDiverged) || w.proof.Has("life") && errors.Is(err, aof.ErrClosed) {
+		refused()
+		return err
+	}
 	if err != nil && (w.durable || ctx.Err() != nil) {
 		return &aof.UnsettledError{First: seq, Last: seq, Durable: w.durable, Err: err}
 	}
@@ -45,6 +54,7 @@ type bucketWait struct {
 	turn        chan struct{} // full while one of the callers asks for all; it guards the fields below
 	durable     bool          // the server has answered
 	answer      bucketAnswer  // the last one
+	proof       url.Values    // see lane.originOf
 	again       *request      // the append, if the next leader of a pair can be asked to repeat it
 	verdict     error         // of that leader, if it lacks the records and cannot take them
 }
@@ -137,7 +147,7 @@ func (w *bucketWait) share(ctx context.Context) error {
 // poll asks until the bucket has the records, or the server names a reason other than time.
 func (w *bucketWait) poll(ctx context.Context) error {
 	route := w.st.c.urlOf(fmt.Sprintf("/v1/streams/%s/records/%d/bucket", wire.PathName(w.st.name), w.last))
-	rq := &request{stream: w.st.name, method: http.MethodGet, bucket: true}
+	rq := &request{stream: w.st.name, method: http.MethodGet, bucket: true, cursor: aof.Cursor{Seq: w.last}}
 	for rest := (pause{}); !w.answer.InBucket; {
 		p := &w.answer.Problem
 		query := url.Values{"from": {strconv.FormatUint(uint64(w.first), 10)}, "life": {w.answer.Life}}
@@ -150,6 +160,7 @@ func (w *bucketWait) poll(ctx context.Context) error {
 			_ = rest.wait(ctx, 0, nil) // the call meets the end of ctx too
 		}
 		var answer bucketAnswer
+		maps.Copy(query, w.proof)
 		wire.AskEnd(ctx, query)
 		rq.url = with(route, query)
 		began := time.Now()

@@ -48,6 +48,8 @@ type lane struct {
 	untold *behindError
 	// open are the appends that wait for the bucket, and are repeated at the next leader of a pair.
 	open []*load
+	// origins are the instances of the server that took appends, the oldest first.
+	origins []*origin
 }
 
 // load is what one call appends. first and err are written before done is closed, and read after it.
@@ -221,7 +223,11 @@ func (f *flight) fly() {
 		}
 		rq.take = func(res *http.Response) error {
 			wire.NoteEnd(f.ctx, res.Header)
-			return takeJSON(rq, res, &done)
+			err := takeJSON(rq, res, &done)
+			if err == nil {
+				ln.noteOrigin(res.Header, done.First, done.Last)
+			}
+			return err
 		}
 		err := f.carry(rq)
 		var faster *aof.MismatchError

@@ -1,12 +1,14 @@
 package aofclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -37,8 +39,10 @@ type pair struct {
 
 	mu       sync.Mutex
 	current  *machine
+	store    string        // the store that all machines last agreed on; "" is none yet
 	found    time.Time     // when a search last found that current leads; zero after a failure there
 	answers  bool          // some machine has answered the last search
+	searched bool          // a search has begun before
 	search   chan struct{} // closed at the end of the search under way; nil is none
 	attempts map[*attendance]struct{}
 	alarm    *time.Timer // starts the next search; nil is none
@@ -47,7 +51,8 @@ type pair struct {
 // machine is one of the addresses.
 type machine struct {
 	base    *url.URL
-	refuses bool // the Logger knows that the machine refuses the token; pair.mu guards it
+	refuses bool   // the Logger knows that the machine refuses the token; pair.mu guards it
+	store   string // that it last named, "" for none; pair.mu guards it
 }
 
 // attendance is an attempt that is under way at a machine.
@@ -98,6 +103,9 @@ func (p *pair) attend(ctx context.Context) (_ context.Context, at *machine, leav
 		p.mu.Lock()
 	}
 	defer p.mu.Unlock()
+	if p.isStrangerLocked(p.current) {
+		return nil, nil, nil, fmt.Errorf("%w: %s: %s", aof.ErrInvalid, p.c.address, wire.OtherStores)
+	}
 	a := &attendance{at: p.current}
 	ctx, a.end = context.WithCancelCause(ctx)
 	p.attempts[a] = struct{}{}
@@ -108,6 +116,17 @@ func (p *pair) attend(ctx context.Context) (_ context.Context, at *machine, leav
 		defer p.mu.Unlock()
 		delete(p.attempts, a)
 	}, nil
+}
+
+// agreeLocked reports whether no machine has named another store than m.
+func (p *pair) agreeLocked(m *machine) bool {
+	return !slices.ContainsFunc(p.machines, func(o *machine) bool { return o.store != "" && o.store != m.store })
+}
+
+// isStrangerLocked reports whether m must get no requests, because it serves another store. Machines that have never
+// agreed are all strangers.
+func (p *pair) isStrangerLocked(m *machine) bool {
+	return m.store != "" && m.store != p.store && !p.agreeLocked(m)
 }
 
 // watchLocked sees to it that searches go on for as long as attempts are under way.
@@ -147,7 +166,8 @@ func (p *pair) searchLocked() <-chan struct{} {
 		return over
 	}
 	p.search = over
-	current := p.current
+	current, first := p.current, !p.searched
+	p.searched = true
 	go func() {
 		defer leave()
 		ctx, cancel := context.WithTimeout(p.c.life, searchWait)
@@ -164,7 +184,7 @@ func (p *pair) searchLocked() <-chan struct{} {
 				words <- w
 			})
 		}
-		p.settle(bestOf(words, current))
+		p.settle(bestOf(words, current, first))
 		asking.Wait() // a late answer may tell of a token that is refused
 	}()
 	return over
@@ -176,6 +196,7 @@ type rank int
 const (
 	silent    rank = iota
 	foreigner      // something else has answered, such as a proxy, or a server that starts or ends
+	outdated       // it has been unable to confirm that it is current
 	reads          // it follows, or its lease has run out
 	alone          // it has no lease, so a pair is about to begin or has ended
 	leads
@@ -191,7 +212,11 @@ type word struct {
 func (p *pair) ask(ctx context.Context, m *machine) word {
 	var answer wire.CallerAnswer
 	rq := &request{method: http.MethodGet, url: p.c.urlOf("/v1/caller"), at: m}
-	rq.take = func(res *http.Response) error { return takeJSON(rq, res, &answer) }
+	var store string
+	rq.take = func(res *http.Response) error {
+		store = res.Header.Get(wire.StoreHeader)
+		return takeJSON(rq, res, &answer)
+	}
 	if f := p.c.send(ctx, rq); f != nil {
 		if errors.As(f.err, new(*AnswerError)) {
 			return word{m, foreigner}
@@ -201,7 +226,16 @@ func (p *pair) ask(ctx context.Context, m *machine) word {
 	p.mu.Lock()
 	news := answer.Refused != "" && !m.refuses
 	m.refuses = answer.Refused != ""
+	before := m.store
+	m.store = cmp.Or(store, before)
+	stranger, differs := p.isStrangerLocked(m), m.store != before && !p.agreeLocked(m)
 	p.mu.Unlock()
+	if differs {
+		p.c.o.Logger.LogAttrs(ctx, slog.LevelWarn, wire.OtherStores, slog.String("server", m.base.String()))
+	}
+	if stranger {
+		return word{m, silent}
+	}
 	switch answer.Role {
 	case "":
 		return word{m, alone}
@@ -212,11 +246,15 @@ func (p *pair) ask(ctx context.Context, m *machine) word {
 		p.c.o.Logger.LogAttrs(ctx, slog.LevelWarn, wire.FollowerRefuses,
 			slog.String("server", m.base.String()), slog.String("error", answer.Refused))
 	}
+	if answer.Stale {
+		return word{m, outdated}
+	}
 	return word{m, reads}
 }
 
-// bestOf waits for the words that can change the choice. The machine in use wins among equals.
-func bestOf(words chan word, current *machine) word {
+// bestOf waits for the words that can change the choice. The machine in use wins among equals. The first search
+// also gives the other machines a moment, because they may name another store.
+func bestOf(words chan word, current *machine, first bool) word {
 	best := word{of: current}
 	heard := false // the machine in use has answered
 	var enough <-chan time.Time
@@ -230,10 +268,11 @@ func bestOf(words chan word, current *machine) word {
 		case <-enough:
 			return best
 		}
-		if best.rank >= alone && heard {
+		found := best.rank >= alone && heard
+		if found && !first {
 			break
 		}
-		if best.rank == leads && enough == nil {
+		if (found || best.rank == leads) && enough == nil {
 			enough = time.After(searchGrace)
 		}
 	}
@@ -245,6 +284,9 @@ func (p *pair) settle(best word) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.current, p.found, p.answers = best.of, time.Time{}, best.rank != silent
+	if p.agreeLocked(best.of) {
+		p.store = cmp.Or(best.of.store, p.store)
+	}
 	if best.rank >= alone {
 		p.found = time.Now()
 		for a := range p.attempts {

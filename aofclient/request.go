@@ -18,6 +18,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/ctxerr"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // request is one thing that is asked of the server, in as many attempts as it takes.
@@ -37,6 +38,7 @@ type request struct {
 	again   bool     // it may be sent again after its answer was lost
 	repeats bool     // the answer says whether it had been done before
 	bucket  bool     // it asks about the bucket, which older servers refuse
+	current bool     // a machine of a pair has to confirm that it is current before it serves the request
 	probes  bool     // it is an append that is refused wherever it arrives
 	unsure  bool     // the server has accepted it, and could not say what became of it
 	patient bool     // the caller's wait has an end, although ctx has no deadline
@@ -225,6 +227,8 @@ func (c *Client) sendTo(ctx context.Context, rq *request) *failure {
 		return &failure{err: err}
 	}
 	rq.at, rq.leave = at, leave
+	// A request that waits for more records misses none: they only come later.
+	rq.current = rq.method == http.MethodGet && !rq.waits && !c.o.StaleReads
 	f := send(within, rq)
 	if f != nil || !rq.prompt {
 		leave()
@@ -275,6 +279,9 @@ func (c *Client) send(ctx context.Context, rq *request) *failure {
 	}
 	if err := c.sign(r); err != nil {
 		return &failure{err: err}
+	}
+	if rq.current {
+		r.Header[wire.CurrentHeader] = []string{"true"}
 	}
 	if rq.accept != "" {
 		r.Header["Accept"] = []string{rq.accept}

@@ -420,7 +420,7 @@ func (a *app) viewWith(ctx context.Context, o *aof.Options, use func(*aof.View) 
 	}
 	inspect := func() (*aof.View, error) { return a.views.inspect(ctx, a.localDir(), o) }
 	if follows(a) { // its directory has no records
-		inspect = func() (*aof.View, error) { return aof.InspectBucket(ctx, a.open.Options().Cold, nil) }
+		inspect = func() (*aof.View, error) { return inspectAsFollower(ctx, a.open) }
 	}
 	v, err := inspect()
 	if err != nil {

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
+	"github.com/aof2/aof/internal/checkup"
 	"github.com/aof2/aof/internal/follow"
 	"github.com/aof2/aof/internal/wire"
 )
@@ -71,7 +73,10 @@ func (t *lastingTarget) waitInBucket(ctx context.Context, first, last aof.Seq) e
 	if t.since != (aof.Position{}) {
 		return t.waitAtPair(ctx, first, last)
 	}
-	if err := t.farTarget.waitInBucket(ctx, first, last); err != nil {
+	if err := t.farTarget.waitInBucket(ctx, first, last); errors.Is(err, aof.ErrDiverged) {
+		t.unsettled = t.mayLack("the store was restored")
+		return t.unsettled
+	} else if err != nil {
 		return err
 	}
 	now, err := t.end(ctx)
@@ -190,7 +195,11 @@ func bucketLine(ctx context.Context, a *app, v *aof.View) (line string, lacks *u
 		lacks = &now.OnlyRecords
 	}
 	if now.Pair != nil {
-		return now.Headline() + "\n" + now.Pair.Warns, lacks
+		line = now.Headline() + "\n" + now.Pair.Byline()
+		for _, f := range checkup.OfPair(now.Pair) {
+			line += "\n" + strings.TrimSpace(f.What+" "+f.Why)
+		}
+		return line, lacks
 	}
 	return now.Headline(), lacks
 }

@@ -3,9 +3,7 @@ package aofcmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"net/url"
 	"os"
@@ -29,8 +27,8 @@ import (
 // lead, and a verb knows neither lease nor turn.
 
 const (
-	// pairNote is the file that marks the directory of a machine of a pair. Its first line is the machine's name. A
-	// verb may be given neither the bucket nor the lease that the server had on its command line.
+	// pairNote is the file with which package aof marks the directory of a machine of a pair.
+	// Its first line is the machine's name.
 	pairNote = "pair.txt"
 	// pairLockWait is the default of --lock-wait with several servers. It outlasts a takeover with a lease of 30 s.
 	pairLockWait = 45 * time.Second
@@ -56,6 +54,19 @@ func pairName(dir string) string {
 // follows reports whether the verb runs in a server that follows.
 func follows(a *app) bool {
 	return a.open != nil && wire.RoleOf(new(a.open.Turn())) == wire.RoleFollows
+}
+
+// inspectAsFollower returns a view of the bucket for a command that runs in a follower. While a failover is deciding
+// where the journal tail ends, a new view can lack records that the follower has already confirmed.
+func inspectAsFollower(ctx context.Context, s *aof.Store) (*aof.View, error) {
+	has := s.End()
+	v, err := aof.InspectBucket(ctx, s.Options().Cold, nil)
+	if err == nil && v.End().Store == has.Store && v.End().Place < has.Place {
+		_ = v.Close() // it was not read
+		const what = "the bucket does not show its newest records at present: a failover may be under way"
+		return nil, &failure{code: exitUnavailable, what: what, do: "wait a moment" + runAgain}
+	}
+	return v, err
 }
 
 // admitPair is admit for the directory of a pair. The directory of a follower has no records, or old ones. So the
@@ -162,14 +173,10 @@ func openAlone(ctx context.Context, a *app, name string, o *aof.Options) (*aof.S
 		}
 	}
 	s, err := aof.Open(ctx, a.dir, o)
-	if err != nil || name == "" {
-		return s, err
+	if err == nil && name != "" {
+		a.note("this machine goes on without a lease. The other machine of the pair has to stay stopped")
 	}
-	if err := os.Remove(filepath.Join(a.dir, pairNote)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, errors.Join(err, s.Close())
-	}
-	a.note("this machine goes on without a lease. The other machine of the pair has to stay stopped")
-	return s, nil
+	return s, err
 }
 
 func isServed(ctx context.Context, dir string) bool {

@@ -93,7 +93,8 @@ func (r *relay) command() *aofhttp.Command {
 	args := withoutFlags(r.args, "--lock-wait") // the waiting is done here
 	return &aofhttp.Command{
 		Args: slices.Insert(args, endOfFlags(args), r.dates...), Dir: r.where(), Zone: zoneName(), Out: writerFunc(r.print), Err: writerFunc(r.tell),
-		News: func(text string) { r.news = text; r.progress.show("%s", text) },
+		News:    func(text string) { r.news = text; r.progress.show("%s", text) },
+		Current: r.pair.servers != "" && !r.writes,
 	}
 }
 
@@ -177,6 +178,9 @@ var errEnds = &endError{"the program that has the store open is ending", "when t
 func interruption(ctx context.Context) error {
 	var refused *aofhttp.Problem
 	if errors.As(context.Cause(ctx), &refused) {
+		if refused.Kind == "not-leader" {
+			return &endError{refused.Detail, "at the other machine"}
+		}
 		return &endError{refused.Detail, "with a token that is allowed this"}
 	}
 	return &signalError{syscall.SIGINT}

@@ -30,7 +30,8 @@ type remote struct {
 // connect asks the program that has the store open for its terms. With waits, later calls wait for a server that has gone until it is back.
 func (a *app) connect(ctx context.Context, name string, waits bool) (_ *remote, err error) {
 	s := &remote{app: a, outage: outage{app: a}}
-	address, o := "unix://"+a.dir, &aofclient.Options{FirstWait: -1, MostWait: -1}
+	// A command that writes goes to the leader, and must go on while only the lease holds.
+	address, o := "unix://"+a.dir, &aofclient.Options{FirstWait: -1, MostWait: -1, StaleReads: a.writes}
 	if a.server != nil {
 		if err := a.readSecret(); err != nil { // the file may have another one by now
 			return nil, err
@@ -231,7 +232,7 @@ func (o *outage) Enabled(_ context.Context, l slog.Level) bool { return l >= slo
 
 // Handle implements slog.Handler.
 func (o *outage) Handle(_ context.Context, r slog.Record) error {
-	if r.Message == wire.FollowerRefuses || r.Message == wire.TwoLead {
+	if r.Message == wire.FollowerRefuses || r.Message == wire.TwoLead || r.Message == wire.OtherStores {
 		o.app.note("%s", r.Message)
 		return nil
 	}

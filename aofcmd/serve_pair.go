@@ -4,15 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/url"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/aof2/aof"
-	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/serve"
 	"github.com/aof2/aof/internal/settings"
 )
@@ -54,6 +51,7 @@ func checkPair(e *settings.Effective) error {
 func servePair(ctx context.Context, a *app, s *serve.Server, o *settings.Server) error {
 	a.pair.open = func(ctx context.Context, dir string, opts *aof.Options) (*aof.Store, error) {
 		opts.Lease, opts.Name, opts.Address = o.Lease, o.Name, cmp.Or(o.Address, s.Address())
+		opts.AccessDigest = s.AccessDigest
 		return aof.OpenOrFollow(ctx, dir, opts)
 	}
 	announce := sync.OnceValue(func() error { return a.announce(s, o) })
@@ -61,9 +59,6 @@ func servePair(ctx context.Context, a *app, s *serve.Server, o *settings.Server)
 		opened := false
 		err := a.withStore(ctx, true, func(store *aof.Store) error {
 			opened, served = true, true
-			if err := notePair(a.dir, store.Options().Name); err != nil {
-				a.log.Warn("other verbs may not know that this directory is one of a pair", "error", err)
-			}
 			return s.Attend(ctx, store, announce)
 		})
 		switch {
@@ -82,13 +77,4 @@ func servePair(ctx context.Context, a *app, s *serve.Server, o *settings.Server)
 		}
 		return errors.Join(err, s.Leave(ctx))
 	}
-}
-
-// notePair marks the directory of a machine of a pair.
-func notePair(dir, name string) error {
-	if pairName(dir) == name {
-		return nil
-	}
-	text := fmt.Sprintf("%s\n\nThis machine is one of a pair. Only `aof serve --lease` opens this directory.\n", name)
-	return fsys.WriteSecret(filepath.Join(dir, pairNote), []byte(text))
 }

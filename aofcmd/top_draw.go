@@ -72,7 +72,7 @@ func (s *sight) draw(w io.Writer) {
 	if s.silent == "" {
 		s.say(w, "", n.Headline())
 		if n.Pair != nil {
-			s.say(w, "", n.Pair.Warns)
+			s.say(w, "", n.Pair.Byline())
 		}
 	}
 	if s.silent != "" {

@@ -41,9 +41,7 @@ func (c *call) append() error {
 	if err := done.fromBody(c, &ask); err != nil {
 		return err
 	}
-	if c.h.paired && ask.ack != aof.AckAccepted {
-		c.w.Header().Set(wire.EndHeader, c.h.store.End().String())
-	}
+	tellOrigin(c, ask.ack)
 	if ask.ack != aof.AckBucket {
 		return c.appended(done.status, &done.Appended)
 	}

@@ -2,6 +2,7 @@ package aofhttp
 
 import (
 	"net/http"
+	"strconv"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/wire"
@@ -18,9 +19,13 @@ func (c *call) describeCaller() error {
 	if err != nil {
 		return c.answer(http.StatusOK, &wire.CallerAnswer{May: []string{}, Role: c.h.role(), Refused: err.Error()})
 	}
+	t := c.h.turn()
+	if end := c.h.store.End(); t.Leads || end.Place > 0 { // otherwise a follower may not know its store yet
+		c.w.Header().Set(wire.StoreHeader, strconv.FormatUint(end.Store, 16))
+	}
 	o, recovery := c.h.store.Options(), c.h.store.Recovery()
 	who := wire.CallerAnswer{Name: c.caller.Name, May: []string{}, MaxRecord: o.MaxRecord, MaxBatch: min(o.MaxBatch, c.h.o.MaxBody), Waits: o.WhenFull == aof.WaitWhenFull}
-	who.Role = c.h.role()
+	who.Role, who.Stale = c.h.role(), t.Stale != nil
 	who.Incomplete = recovery.ReadOnly != nil && len(recovery.Damage) > 0
 	stream := c.query.Get("stream")
 	for i := range rightNames[1:] {

@@ -22,6 +22,9 @@ type Command struct {
 	Args []string // without the name of the program
 	Dir  string   // of the store, as it was typed, or the URL of the server
 	Zone string   // the time zone of the clocks there, such as Europe/Berlin or +01:00; empty is UTC
+	// Current makes a machine of a pair confirm that it is current before it runs the command: see
+	// aof.Store.ConfirmCurrent. If it cannot, the command is refused with a Problem that has Retry set.
+	Current bool
 
 	// Caller is who sent the command, and nil for the owner of the store. Whoever runs the command refuses what the caller may not do.
 	Caller *Caller
@@ -163,8 +166,8 @@ func (c *call) command() error {
 	cmd := &Command{Ending: c.h.ending.Done(), sender: c.caller, from: c.from()}
 	var rights *granted
 	if !c.isOwner() {
-		cmd.Follow = c.live
 		rights = &granted{may: c.caller.May, rights: map[asked]bool{}}
+		cmd.Follow = func() (func(), error) { rights.live.Store(true); return c.live() }
 		caller := c.caller
 		caller.May = rights.ask
 		cmd.Caller = &caller

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof/internal/conns"
+	"github.com/aof2/aof/internal/wire"
 )
 
 // RunLocal runs a command where the store in its directory is open, and returns the exit code. An error other than a *LostError says that it could
@@ -79,6 +80,9 @@ func (cmd *Command) send(ctx context.Context, transport *http.Transport, base, s
 	}
 	if secret != "" {
 		r.Header.Set("Authorization", "Bearer "+secret)
+	}
+	if cmd.Current {
+		r.Header.Set(wire.CurrentHeader, "true")
 	}
 	ask, err := json.Marshal(commandAsk{cmd.Args, cmd.Dir, cmd.Zone, cmd.Kept != nil, cmd.Rest})
 	if err != nil {

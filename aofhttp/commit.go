@@ -34,6 +34,7 @@ func serveCommit(c *call) error {
 		return err
 	}
 	c.h.memory.release(c)
+	tellOrigin(c, ack)
 	answer, status := committed{Committed: done}, http.StatusCreated
 	switch ack {
 	case aof.AckAccepted:

@@ -160,7 +160,7 @@ func (c *call) awaitEvent(es *events, after uint64, over <-chan time.Time) (came
 	}
 	defer leave()
 	c.endless = true
-	tick := time.NewTicker(askAgain)
+	tick := c.h.recheck()
 	defer tick.Stop()
 	if came, err = c.awaits(es.last.Reached(min(after, es.last.At())+1), over, tick); err != nil {
 		return false, err

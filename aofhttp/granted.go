@@ -3,12 +3,14 @@ package aofhttp
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // granted is what a command was let do. Once the caller may not do that any more, the command ends.
 type granted struct {
-	may func(Right, string) bool
+	may  func(Right, string) bool
+	live atomic.Bool // the command waits for new records
 
 	mu     sync.Mutex
 	rights map[asked]bool
@@ -44,9 +46,9 @@ func (g *granted) lost(caller *Caller) error {
 	return nil
 }
 
-// watch ends a command whose caller may not do any more what it does.
+// watch ends a command whose caller may not do any more what it does, or that is a live reader on a stale machine.
 func (c *call) watch(ctx context.Context, rights *granted, interrupt func(error)) {
-	tick := time.NewTicker(askAgain)
+	tick := c.h.recheck()
 	defer tick.Stop()
 	for {
 		select {
@@ -57,6 +59,9 @@ func (c *call) watch(ctx context.Context, rights *granted, interrupt func(error)
 		caller, err := c.admit()
 		if err == nil {
 			err = rights.lost(&caller)
+		}
+		if err == nil && rights.live.Load() {
+			err = checkStale(c)
 		}
 		if err != nil {
 			c.writeBy(time.Now().Add(quiet)) // it may be waiting for a client that takes nothing

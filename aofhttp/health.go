@@ -32,7 +32,7 @@ func (c *call) ready() error {
 	}
 	switch what := c.query.Get("for"); what {
 	case "", "read":
-		if err := c.h.checkFollower(); err != nil {
+		if err := c.h.checkReady(); err != nil {
 			return err
 		}
 	case "append":

@@ -56,13 +56,13 @@ func waitInBucket(c *call) error {
 	first, _, fromErr := c.number("from", 1)
 	wait, waitErr := askWait(c, uploadWait)
 	st, err := c.stream()
-	if err := cmp.Or(fromErr, waitErr, c.h.needBucket("a wait for the bucket"), checkHas(c), err); err != nil {
+	if err := cmp.Or(fromErr, waitErr, c.h.needBucket("a wait for the bucket"), checkRecord(c, st), err); err != nil {
 		return err
 	}
 	if aof.Seq(first) > c.seq {
 		return problem("invalid", "from=%d is behind record %d", first, c.seq)
 	}
-	if life := c.query.Get("life"); life != "" && life != c.h.lifeOf(st) {
+	if life := c.query.Get("life"); life != "" && life != c.h.life && life != c.h.lifeOf(st) {
 		p := problem("closing", "the server was restarted since the append, or the stream was made again: "+
 			"read record %d with in_bucket=true to see whether it is the same", c.seq)
 		p.Retry = false
@@ -73,6 +73,36 @@ func waitInBucket(c *call) error {
 	}
 	answer, status := awaitBucket(c, st, cmp.Or(aof.Seq(first), c.seq), c.seq, wait)
 	return c.answer(cmp.Or(status, http.StatusOK), &answer)
+}
+
+// tellOrigin gives the response to an append or a commit the headers with which a later wait for the bucket can make
+// sure that it is about the same records.
+func tellOrigin(c *call, ack aof.Ack) {
+	if c.h.store.Options().Cold == nil {
+		return
+	}
+	c.w.Header().Set(wire.InstanceHeader, c.h.life)
+	if ack != aof.AckAccepted {
+		c.w.Header().Set(wire.EndHeader, c.h.store.End().String())
+	}
+}
+
+// checkRecord is checkHas for a wait, which is about one record of st only. Later records may have been rolled back
+// without it. An instance of the store gives out each seq once, so the record is the same if it is from the instance
+// that the position is from. st is nil if there is no such stream.
+func checkRecord(c *call, st *aof.Stream) error {
+	err := checkHas(c)
+	if !errors.Is(err, aof.ErrDiverged) {
+		return err
+	}
+	if end, _ := aof.ParsePosition(c.query.Get(wire.IfHas)); st != nil && end.Store == c.h.store.End().Store {
+		at, err := st.CursorAfter(c.ctx(), c.seq)
+		if instance := end.Record.Epoch >> 32; err == nil && instance != 0 && at.Epoch>>32 == instance {
+			return nil
+		}
+	}
+	const why = "a restore or a failover has rolled records back, and its seq may belong to another record now"
+	return &aof.DivergedError{Stream: c.name, Seq: c.seq, Why: why}
 }
 
 // checkHas refuses a request with if_has unless the history of the store has that position.

@@ -1,6 +1,7 @@
 package aofhttp
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"time"
@@ -43,7 +44,7 @@ func (c *call) awaits(ready <-chan struct{}, over <-chan time.Time, tick *time.T
 		case <-c.ctx().Done():
 			return false, c.ctx().Err()
 		case <-tick.C:
-			if err := c.still(); err != nil {
+			if err := cmp.Or(c.still(), checkStale(c)); err != nil {
 				return false, err
 			}
 		}

@@ -23,8 +23,12 @@ const (
 	quickWrite = 50 * time.Millisecond
 )
 
-// live takes a place for a request that waits for records. It is refused if there is none, or while the server ends.
+// live takes a place for a request that waits for records. It is refused if there is none, while the server ends, and
+// on a machine that may be out of date.
 func (c *call) live() (leave func(), err error) {
+	if err := checkStale(c); err != nil {
+		return nil, err
+	}
 	s, err := c.seat(false, leastTurn)
 	if err != nil {
 		return nil, err
@@ -290,6 +294,9 @@ func (c *call) follow(from shelf, ask *readAsk) error {
 	if takesTurns && from.isAtEnd(ask) {
 		least = quietTurn
 	}
+	if err := checkStale(c); err != nil && from.isAtEnd(ask) { // other readers first get the records that are here
+		return err
+	}
 	seat, err := c.seat(takesTurns, least)
 	if err != nil {
 		return err
@@ -327,7 +334,7 @@ func (f *flow) follow(ctx context.Context, r source) error {
 	if err := f.flush(); err != nil { // the client sees that it is connected
 		return err
 	}
-	tick := time.NewTicker(askAgain)
+	tick := f.c.h.recheck()
 	defer tick.Stop()
 	for {
 		rec, err := r.TryNext()
@@ -382,6 +389,9 @@ func (f *flow) wait(ctx context.Context, block *aof.WouldBlockError, tick *time.
 			return errDrained
 		case <-tick.C:
 			if err := f.c.still(); err != nil {
+				return err
+			}
+			if err := checkStale(f.c); err != nil && block.Kind == aof.BlockTail {
 				return err
 			}
 			if f.tellPassed(); f.typed && len(f.data) > 0 {

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/checkup"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -48,17 +50,59 @@ func (rt *route) needsTurn() bool {
 // bucket, because it would list no streams.
 func checkTurn(c *call) error {
 	rt := c.route
-	if !c.h.paired || rt.open || rt.talks {
-		return nil
+	if err := confirmCurrent(c); err != nil || !c.h.paired || rt.open || rt.talks {
+		return err
 	}
 	switch t := c.h.store.Turn(); {
 	case rt.needsTurn():
 		return notLeader(t)
 	case wire.RoleOf(&t) != wire.RoleFollows:
-	case rt.right == Append, (rt.right == List || rt.right == Read) && (t.Lost != nil || c.h.isBlind()):
+	case rt.right == Append, rt.reads() && (t.Lost != nil || c.h.isBlind()):
 		return notLeader(t)
 	}
 	return nil
+}
+
+// confirmWait is how long a read waits for its machine to confirm that it is current. Then its client tries again.
+const confirmWait = 5 * time.Second
+
+// confirmCurrent refuses a read with wire.CurrentHeader unless this machine has every record that was acknowledged with
+// ack=bucket before the request.
+func confirmCurrent(c *call) error {
+	if !c.h.paired || !c.route.reads() || c.r.Header.Get(wire.CurrentHeader) == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(c.ctx(), confirmWait)
+	defer cancel()
+	err := c.h.store.ConfirmCurrent(ctx)
+	if err == nil {
+		return nil
+	}
+	if ctx.Err() != nil {
+		err = errors.New("the bucket has not responded within " + confirmWait.String())
+	}
+	return problem("not-leader", "this machine cannot confirm that it is current: %s. "+
+		"A client with only its address can read what it has", checkup.Plain(err))
+}
+
+// reads reports whether the route serves records or describes streams.
+func (rt *route) reads() bool { return rt.right == List || rt.right == Read }
+
+// checkStale refuses to keep a live reader waiting on a machine that may be out of date, where new records may never
+// arrive. The events of the machine itself stay available.
+func checkStale(c *call) error {
+	if !c.route.reads() {
+		return nil
+	}
+	if stale := c.h.turn().Stale; stale != nil {
+		return problem("not-leader", "this machine may be out of date, so go on at the other one: %s", checkup.Plain(stale))
+	}
+	return nil
+}
+
+// recheck returns the ticker on which a request that waits checks its caller's rights, and calls checkStale.
+func (h *Handler) recheck() *time.Ticker {
+	return time.NewTicker(min(askAgain, cmp.Or(h.store.Options().Lease, askAgain)))
 }
 
 // isBlind reports whether a follower has not read the bucket yet.
@@ -96,12 +140,16 @@ func sendOn(c *call, err error) error {
 	return cmp.Or(notLeader(c.h.store.Turn()), error(problem("not-leader", "another machine has taken over")))
 }
 
-// checkFollower refuses a follower that could not take over: a rolling update must not stop the leader for it.
-func (h *Handler) checkFollower() error {
-	if t := h.turn(); t.Leads || t.Problem == nil && !h.isBlind() {
-		return nil
+// checkReady refuses a machine that may be out of date. It also refuses a follower that could not take over: a rolling
+// update must not stop the leader for it.
+func (h *Handler) checkReady() error {
+	switch t := h.turn(); {
+	case t.Stale != nil:
+		return problem("not-leader", "this machine may be out of date: GET /v1/store says why")
+	case !t.Leads && (t.Problem != nil || h.isBlind()):
+		return problem("not-leader", "this machine follows, and could not take over: GET /v1/store says why")
 	}
-	return problem("not-leader", "this machine follows, and could not take over: GET /v1/store says why")
+	return nil
 }
 
 // kept describes the records that takeovers took back from this machine, if the handler knows where its store is.

@@ -200,7 +200,7 @@ func (c *call) await(from shelf, ask *readAsk, at *spot) error {
 	defer r.leave()
 	patience := time.NewTimer(ask.wait)
 	defer patience.Stop()
-	tick := time.NewTicker(askAgain)
+	tick := c.h.recheck()
 	defer tick.Stop()
 	for {
 		_, err := r.TryNext()

@@ -52,8 +52,9 @@ type File struct {
 	o      Options
 	tokens *reload.Value[*aofhttp.Tokens]
 
-	mu   sync.Mutex
-	last []Token // that were read
+	mu     sync.Mutex
+	last   []Token // that were read
+	digest string  // of these
 }
 
 // Open reads a file of tokens. One that does not exist lets nobody in until it does.
@@ -118,6 +119,28 @@ func (t *Token) says() string {
 // Reload reads the file now. Without it, a new token is noticed when it is used, and any other change within some seconds.
 func (f *File) Reload() { f.tokens.Reload() }
 
+// Digest is an aof.Options.AccessDigest. It changes with the secrets, rights and expiry times of the tokens, but not
+// with their names or their order. It has only 16 bits, and they depend on all secrets together, so it cannot confirm
+// a guess. In return, one in 65,536 differences goes unnoticed.
+func (f *File) Digest() string {
+	f.tokens.Get() // which notices a change
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.digest
+}
+
+func digestOf(tokens []aofhttp.Token) string {
+	var lines []string
+	for _, t := range tokens {
+		for _, g := range t.Allow {
+			lines = append(lines, fmt.Sprintf("%x %d %d %t %q", t.Hash, t.Expires.Unix(), g.Right, g.Prefix, g.Stream))
+		}
+	}
+	slices.Sort(lines)
+	sum := sha256.Sum256([]byte(strings.Join(slices.Compact(lines), "\n")))
+	return hex.EncodeToString(sum[:2])
+}
+
 // Allow is an aofhttp.Options.Allow.
 func (f *File) Allow(r *http.Request) (aofhttp.Caller, error) {
 	caller, err := f.tokens.Get().Allow(r)
@@ -157,6 +180,9 @@ func (f *File) read(path string) (*aofhttp.Tokens, error) {
 		}
 	}
 	f.audit(tokens)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.digest = digestOf(parsed)
 	return aofhttp.NewTokens(parsed), nil
 }
 

@@ -67,6 +67,7 @@ const (
 // Kinds are those of all findings.
 var Kinds = []string{
 	"backup", "bucket", "certificate", "clock", "damage", "disk", "fenced", "fills-up", "full", "held", "not-uploading", "only-here", "read-only", "refused", "silent", "slow", "surge", "unchecked",
+	"follower-kept", "stale", "tokens-differ", "upload-interval",
 	"behind", "follower-stuck", "kept", "lapsed", "no-follower", "same-name", "takeover", "unsent",
 	"sender-gap", "sender-silent",
 }
@@ -76,7 +77,7 @@ func (s *State) Findings() []wire.Finding {
 	found := []wire.Finding{}
 	for _, look := range []func(*State) *wire.Finding{
 		(*State).lapsed, (*State).tookOver, (*State).noFollower, (*State).stuck, (*State).sameName, (*State).behind,
-		(*State).kept,
+		(*State).kept, (*State).stale, (*State).followerKept, (*State).tokensDiffer, (*State).uploadInterval,
 		(*State).readOnly, (*State).full, (*State).backup, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).inodes, (*State).notUploading,
 		(*State).unable, (*State).clock, (*State).alone, (*State).held, (*State).surges, (*State).silent, (*State).slow, (*State).unchecked,
 		(*State).unsent, (*State).senderGap, (*State).senderSilent, (*State).sendersUnknown,

@@ -1,14 +1,28 @@
 package checkup
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/wire"
 )
 
 // farBehind is how much later than it is due a record may reach the bucket of a pair.
 const farBehind = 30 * time.Second
+
+// OfPair returns the problems that the description of a pair shows by itself, for a report that has no State.
+func OfPair(p *wire.Pair) (found []wire.Finding) {
+	s := &State{Pair: p}
+	for _, f := range []*wire.Finding{s.stale(), s.followerKept(), s.tokensDiffer(), s.uploadInterval()} {
+		if f != nil {
+			found = append(found, *f)
+		}
+	}
+	return found
+}
 
 func (s *State) leads() bool { return s.Pair != nil && s.Pair.Role != wire.RoleFollows }
 
@@ -20,15 +34,79 @@ func (s *State) lapsed() *wire.Finding {
 	}
 	f := &wire.Finding{
 		Kind: "lapsed", Urgent: true, What: "Appends are refused: the lease has run out.",
-		Why: fmt.Sprintf("The bucket has not renewed it for %s, and another machine may have taken over", s.Pair.Lease()),
+		Why: fmt.Sprintf("It has not been renewed for %s, and another machine may have taken over", s.Pair.Lease()),
 		Do: "`aof probe` with the URL of the bucket says what it answers from here. " +
 			"Once it does, this machine goes on by itself, or follows.",
 		Runbook: "The lease has run out",
 	}
-	if s.Stats.UploadErr != nil {
-		f.Why += ": " + bucketReason(s.Stats.UploadErr)
+	if s.Pair.Problem != "" {
+		f.Why += ": " + bucketReason(errors.New(s.Pair.Problem))
 	}
 	return f
+}
+
+func (s *State) stale() *wire.Finding {
+	if s.Pair == nil || s.Pair.Stale == "" {
+		return nil
+	}
+	return &wire.Finding{
+		Kind: "stale", Urgent: true, What: "This machine may be out of date: it is not ready, and serves no live readers.",
+		Why:     Reason(errors.New(s.Pair.Stale)),
+		Do:      "Read from the other machine. This one recovers by itself once the cause is gone.",
+		Runbook: "The lease has run out",
+	}
+}
+
+// uploadInterval warns of a setting with which a failover costs more than an outage of the bucket does.
+func (s *State) uploadInterval() *wire.Finding {
+	if s.Pair == nil || s.Pair.UploadSeconds <= min(s.Pair.LeaseSeconds, farBehind.Seconds()) {
+		return nil
+	}
+	span := "all records that are not in a pack yet"
+	if seconds := s.Pair.UploadSeconds; seconds < aof.Forever.Seconds() {
+		span = fmt.Sprint("the records of the last ", time.Duration(seconds*1e3)*time.Millisecond)
+	}
+	return &wire.Finding{
+		Kind: "upload-interval", What: "With this upload_every, a failover can roll back " + span + ".",
+		Do:      "Remove `upload_every` on both machines: the default is a second. Appends with `ack=bucket` are safe.",
+		Runbook: "The lease has run out",
+	}
+}
+
+// followerWith returns the first follower of which is holds, or nil.
+func (s *State) followerWith(is func(wire.Follower) bool) *wire.Follower {
+	if !s.leads() {
+		return nil
+	}
+	if i := slices.IndexFunc(s.Pair.Followers, is); i >= 0 {
+		return &s.Pair.Followers[i]
+	}
+	return nil
+}
+
+func (s *State) tokensDiffer() *wire.Finding {
+	f := s.followerWith(func(f wire.Follower) bool { return f.TokensDiffer })
+	if f == nil {
+		return nil
+	}
+	return &wire.Finding{
+		Kind: "tokens-differ", What: f.Name + " has other tokens than this machine: a failover may lock clients out.",
+		Do:      "Copy `tokens.toml` to that machine. No restart is needed, and this message ends within a minute.",
+		Runbook: "Nobody can take over",
+	}
+}
+
+func (s *State) followerKept() *wire.Finding {
+	f := s.followerWith(func(f wire.Follower) bool { return f.Kept > 0 })
+	if f == nil {
+		return nil
+	}
+	return &wire.Finding{
+		Kind:    "follower-kept",
+		What:    fmt.Sprintf("%s holds %s that a failover rolled back.", f.Name, plural(f.Kept, "record")),
+		Do:      "`aof kept` on that machine shows them, and how to append them again.",
+		Runbook: "A takeover took back records",
+	}
 }
 
 func (s *State) behind() *wire.Finding {
@@ -73,8 +151,12 @@ func (s *State) stuck() *wire.Finding {
 	if f.Trouble() == "" {
 		return nil
 	}
+	why := plain(f.Trouble())
+	if s.follows() && f.Problem == "" && s.Stats.ReadErr != nil {
+		why += ": " + Reason(s.Stats.ReadErr)
+	}
 	return &wire.Finding{
-		Kind: "follower-stuck", What: name + " follows, and could not take over.", Why: plain(f.Trouble()),
+		Kind: "follower-stuck", What: name + " follows, and could not take over.", Why: why,
 		Do:      "On that machine, `aof probe` with the URL of the bucket says what it refuses, and what to allow.",
 		Runbook: "Nobody can take over",
 	}
@@ -101,10 +183,14 @@ func (s *State) tookOver() *wire.Finding {
 	if err != nil || s.Now.Sub(at) > recent {
 		return nil
 	}
+	why := "That machine stopped renewing its lease without a handover, so its last records may have been rolled back"
+	do := "Find out what happened to it, and start it again: it follows then."
+	if s.Pair.HandedOver {
+		why, do = "That machine handed over after it had uploaded everything", "Nothing was rolled back."
+	}
 	return &wire.Finding{
 		Kind: "takeover", What: fmt.Sprintf("This machine took over from %s at %s.", s.Pair.From, at.UTC().Format(minute)),
-		Do: "If nobody stopped that machine, find out what happened to it, and start it again: it follows then. " +
-			"This message ends after ten minutes.",
+		Why: why, Do: do + " This message ends after ten minutes.",
 		Runbook: "Another machine has taken over",
 	}
 }

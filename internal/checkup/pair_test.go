@@ -25,11 +25,13 @@ func TestFindingsOfAPair(t *testing.T) {
 		t.TookOver, t.From = noon.Add(-ago), "b"
 		return t
 	}
+	handedOver := took(time.Minute)
+	handedOver.HandedOver = true
 	for name, row := range map[string]struct {
-		turn       aof.Turn
-		oldest     time.Duration
-		kept       uint64
-		kind, says string
+		turn          aof.Turn
+		oldest, every time.Duration
+		kept          uint64
+		kind, says    string
 	}{
 		"well":               {turn: leads(good), oldest: 30 * time.Second},
 		"a follower":         {turn: aof.Turn{Leader: "b", Behind: 2 * time.Second}},
@@ -41,9 +43,23 @@ func TestFindingsOfAPair(t *testing.T) {
 		"this one may not":   {turn: aof.Turn{Problem: errors.New("no way")}, kind: "follower-stuck", says: "no way"},
 		"the same name":      {turn: aof.Turn{Leader: "a"}, kind: "same-name", says: "both called a"},
 		"a takeover":         {turn: took(time.Minute), kind: "takeover", says: "from b at 2026-01-02 11:59 UTC"},
-		"an old takeover":    {turn: took(time.Hour)},
-		"behind":             {turn: leads(good), oldest: 40 * time.Second, kind: "behind", says: "take back 7 records"},
-		"kept":               {turn: aof.Turn{Leader: "b"}, kept: 1, kind: "kept", says: "1 record"},
+		"a crash":            {turn: took(time.Minute), kind: "takeover", says: "without a handover"},
+		"a handover":         {turn: handedOver, kind: "takeover", says: "Nothing was rolled back"},
+		"its records":        {turn: leads(aof.Follower{Name: "b", Kept: 2}), kind: "follower-kept", says: "b holds 2 rec"},
+		"its tokens":         {turn: leads(aof.Follower{AccessDiffers: true}), kind: "tokens-differ", says: "tokens"},
+		"rare uploads":       {turn: leads(good), every: 5 * time.Minute, kind: "upload-interval", says: "last 5m"},
+		"no uploads":         {turn: leads(good), every: aof.Forever, kind: "upload-interval", says: "not in a pack"},
+		"stale": {
+			turn: aof.Turn{Leads: true, Stale: errors.New("no memory"), Followers: []aof.Follower{good}},
+			kind: "stale", says: "no memory",
+		},
+		"lapsed for its disk": {
+			turn: aof.Turn{Leads: true, Lapsed: true, Problem: errors.New("disk hangs"), Followers: []aof.Follower{good}},
+			kind: "lapsed", says: "disk hangs",
+		},
+		"an old takeover": {turn: took(time.Hour)},
+		"behind":          {turn: leads(good), oldest: 40 * time.Second, kind: "behind", says: "take back 7 records"},
+		"kept":            {turn: aof.Turn{Leader: "b"}, kept: 1, kind: "kept", says: "1 record"},
 		"lapsed": {
 			turn: aof.Turn{Leads: true, Lapsed: true, Followers: []aof.Follower{good}}, kind: "lapsed", says: "for 15s",
 		},
@@ -52,7 +68,7 @@ func TestFindingsOfAPair(t *testing.T) {
 			Now: noon, Pair: wire.OfTurn(&row.turn, "a", 15*time.Second), UploadEvery: time.Second,
 			Stats: &aof.Stats{Bucket: true, OnlyHere: aof.OnlyHere{Records: 7, Oldest: row.oldest}},
 		}
-		if row.kept > 0 {
+		if s.Pair.UploadSeconds = row.every.Seconds(); row.kept > 0 {
 			s.Kept = []aof.Kept{{Records: row.kept}}
 		}
 		found := s.Findings()

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/tier/cold"
 )
 
@@ -38,7 +37,7 @@ func (c *Confirmer) Confirm(ctx context.Context, h *Holder) error {
 	case c.token <- struct{}{}:
 		defer func() { <-c.token }()
 	case <-ctx.Done():
-		return ctxerr.Error(ctx)
+		return ctx.Err()
 	}
 	if lost := h.Status().Lost; lost != nil || c.passed > before {
 		return lost

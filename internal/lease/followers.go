@@ -76,7 +76,7 @@ func NewAnnouncer(objects object.Store, name, address string, random uint64) *An
 type Report struct {
 	Behind  time.Duration
 	Problem error         // why the machine could not take over; may be nil
-	Access  string        // a digest of who may use the machine; "" if that is not known
+	Access  string        // a digest of the machine's tokens; "" if that is not known
 	Kept    func() uint64 // counts its rolled-back records; called only before a put
 }
 

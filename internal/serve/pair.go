@@ -98,6 +98,9 @@ func (s *Server) Leave(ctx context.Context) error {
 	return s.shutdown(end, func() {})
 }
 
+// AccessDigest is aof.Options.AccessDigest for the tokens of this server.
+func (s *Server) AccessDigest() string { return s.tokens.Digest() }
+
 // Address is where other machines reach this one, as far as the listener tells. It is "" without one.
 func (s *Server) Address() string {
 	if s.l == nil {

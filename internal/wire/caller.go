@@ -5,7 +5,8 @@ type CallerAnswer struct {
 	Name string   `json:"name"`
 	May  []string `json:"may"` // the rights that the caller has
 
-	Role string `json:"role,omitempty"` // of this machine in a pair: leads, lapsed or follows
+	Role  string `json:"role,omitempty"`  // of this machine in a pair: leads, lapsed or follows
+	Stale bool   `json:"stale,omitempty"` // this machine of a pair may be out of date
 
 	Refused string `json:"refused,omitempty"` // why the caller is not let in; then the fields below are left out
 

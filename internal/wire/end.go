@@ -11,8 +11,12 @@ import (
 // This file lets `aof append` ask through package aofclient whether its records have outlasted a takeover.
 
 const (
-	// EndHeader is in the answer to a durable append at a pair. It has the end of the store behind the records.
+	// EndHeader is in the response to a durable append or commit at a server with a bucket. It has the end of the store
+	// after the records.
 	EndHeader = "Aof-Cursor"
+	// InstanceHeader is in the response to every append and commit at such a server. It changes with each restart, and
+	// is valid as the parameter life of a wait for the bucket.
+	InstanceHeader = "Aof-Instance"
 	// IfHas is a parameter of an append and of a wait for the bucket. It has such an end. A store whose history lacks
 	// that end refuses the request.
 	IfHas = "if_has"

@@ -25,6 +25,17 @@ const FollowerRefuses = "a machine that may take over refuses the token: both ne
 // TwoLead is the message with which a client warns of two machines that are no pair.
 const TwoLead = "both machines say that they lead, so they may keep two logs: see that both have the same bucket"
 
+// OtherStores is the message with which a client warns of addresses that do not belong together.
+const OtherStores = "the addresses belong to different stores: check them, and that both machines have the same bucket"
+
+const (
+	// CurrentHeader, with any value, makes a machine of a pair confirm that it is current before it serves a read. It is
+	// not a parameter, because older servers refuse parameters that they do not know.
+	CurrentHeader = "Aof-Current"
+	// StoreHeader is in the response to GET /v1/caller, and identifies the store.
+	StoreHeader = "Aof-Store"
+)
+
 // between finds a comma that stands before a URL. A path may have other commas.
 var between = regexp.MustCompile(`\s*,\s*(\w+:)`)
 
@@ -73,6 +84,10 @@ type Pair struct {
 	Address      string  `json:"leader_address,omitempty"`
 	LeaseSeconds float64 `json:"lease_seconds"`
 
+	UploadSeconds float64 `json:"upload_every_seconds"`
+	Stale         string  `json:"stale,omitempty"`   // why this machine may be out of date
+	Problem       string  `json:"problem,omitempty"` // why a follower could not take over, or a leader's lease has run out
+
 	Says  string `json:"says"`  // which machine can take over, for people
 	Warns string `json:"warns"` // of the price of a lease, for people
 
@@ -80,11 +95,11 @@ type Pair struct {
 	LeftSeconds float64    `json:"lease_left_seconds,omitempty"`
 	TookOver    string     `json:"took_over,omitempty"` // when; absent if it has not since the store was opened
 	From        string     `json:"took_over_from,omitempty"`
-	Followers   []Follower `json:"followers,omitempty"` // that have reported within the last three minutes
+	HandedOver  bool       `json:"handed_over,omitempty"` // that machine had uploaded everything
+	Followers   []Follower `json:"followers,omitempty"`   // that have reported within the last three minutes
 
 	// Of a follower.
 	BehindSeconds float64 `json:"behind_seconds,omitempty"`
-	Problem       string  `json:"problem,omitempty"` // why it could not take over
 }
 
 // Follower is a machine that follows, as it has last reported through the bucket.
@@ -93,7 +108,9 @@ type Follower struct {
 	Address       string  `json:"address,omitempty"`
 	SeenSeconds   float64 `json:"seen_seconds"` // the age of the report
 	BehindSeconds float64 `json:"behind_seconds"`
-	Problem       string  `json:"problem,omitempty"` // why it could not take over
+	Problem       string  `json:"problem,omitempty"`       // why it could not take over
+	Kept          uint64  `json:"kept_records,omitempty"`  // rolled-back records on its disk
+	TokensDiffer  bool    `json:"tokens_differ,omitempty"` // from those of the leader
 }
 
 const (
@@ -104,7 +121,9 @@ const (
 // OfPair describes the machine of a store. It is nil without a lease.
 func OfPair(s *aof.Store) *Pair {
 	if o := s.Options(); o.Lease > 0 {
-		return OfTurn(new(s.Turn()), o.Name, o.Lease)
+		p := OfTurn(new(s.Turn()), o.Name, o.Lease)
+		p.UploadSeconds = o.UploadEvery.Seconds()
+		return p
 	}
 	return nil
 }
@@ -114,13 +133,13 @@ func OfTurn(t *aof.Turn, name string, lease time.Duration) *Pair {
 	p := &Pair{
 		Role: RoleOf(t), Name: name, Leader: t.Leader, Address: t.Address, LeaseSeconds: cmp.Or(t.Lease, lease).Seconds(),
 		LeftSeconds: t.Left.Seconds(), TookOver: Moment(t.TookOver), From: t.From, BehindSeconds: t.Behind.Seconds(),
-	}
-	if t.Problem != nil {
-		p.Problem = strings.TrimPrefix(t.Problem.Error(), "aof: ")
+		HandedOver: t.HandedOver, Problem: textOf(t.Problem), Stale: textOf(t.Stale),
 	}
 	for _, f := range t.Followers {
 		if f.Seen < followerGone {
-			p.Followers = append(p.Followers, Follower{f.Name, f.Address, f.Seen.Seconds(), f.Behind.Seconds(), f.Problem})
+			p.Followers = append(p.Followers, Follower{
+				f.Name, f.Address, f.Seen.Seconds(), f.Behind.Seconds(), f.Problem, f.Kept, f.AccessDiffers,
+			})
 		}
 	}
 	p.Warns = fmt.Sprintf("appends stop if the bucket is away for longer than the lease of %s", p.Lease())
@@ -135,6 +154,19 @@ func OfTurn(t *aof.Turn, name string, lease time.Duration) *Pair {
 	return p
 }
 
+func textOf(err error) string {
+	if err == nil {
+		return ""
+	}
+	return strings.TrimPrefix(err.Error(), "aof: ")
+}
+
+// Byline is the line after Now.Headline: the name and the role of this machine, and the price of a lease.
+func (p *Pair) Byline() string {
+	role := map[string]string{RoleLeads: "the leader", RoleLapsed: "the leader, whose lease has run out"}[p.Role]
+	return fmt.Sprintf("this is %s, %s; %s", p.Name, cmp.Or(role, "a follower"), p.Warns)
+}
+
 // Lease is the length of the lease.
 func (p *Pair) Lease() time.Duration { return secondsOf(p.LeaseSeconds) }
 
@@ -142,7 +174,7 @@ func secondsOf(s float64) time.Duration { return time.Duration(math.Round(s * fl
 
 // Self is a follower as it sees itself.
 func (p *Pair) Self() *Follower {
-	return &Follower{Name: "this machine", BehindSeconds: p.BehindSeconds, Problem: p.Problem}
+	return &Follower{Name: "this machine", BehindSeconds: p.BehindSeconds, Problem: cmp.Or(p.Problem, p.Stale)}
 }
 
 // Best is the follower that has reported last of those that can take over, or else of all; nil if there is none.

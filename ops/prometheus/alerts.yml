@@ -72,7 +72,7 @@ groups:
 
       - alert: AofFinding
         # The kinds that have no rule of their own.
-        expr: aof_finding{kind=~"backup|bucket|certificate|clock|same-name|sender-gap|sender-silent|surge|unchecked|unsent"} == 1
+        expr: aof_finding{kind=~"backup|bucket|certificate|clock|follower-kept|same-name|sender-gap|sender-silent|stale|surge|tokens-differ|unchecked|unsent|upload-interval"} == 1
         for: 5m
         labels:
           severity: ticket

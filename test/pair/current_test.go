@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
-	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/object"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
@@ -215,7 +214,9 @@ type conditionsOnly struct {
 
 func (c *conditionsOnly) Put(ctx context.Context, key string, b object.Body, o object.PutOptions) (object.Info, error) {
 	if o == (object.PutOptions{}) {
-		c.refused.Add(1)
+		if !strings.HasPrefix(key, "probe/") { // the probe tries one to find out
+			c.refused.Add(1)
+		}
 		return object.Info{}, object.ErrDenied
 	}
 	return c.Store.Put(ctx, key, b, o)
@@ -265,13 +266,26 @@ func TestAFollowerAnnouncesItselfOverADeleteMarker(t *testing.T) {
 	})
 }
 
+// marked returns the first byte of the name in the machine's pair.txt, or "" if there is no such file.
+func (m *machine) marked() string {
+	f, err := m.disk.Open("pair.txt")
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	name := make([]byte, 1)
+	_, err = f.ReadAt(name, 0)
+	kit.Expect(m.w, "read pair.txt", err, nil)
+	return string(name)
+}
+
 func TestADirectoryIsMarkedWhileItBelongsToAPair(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		a, b := w.pair()
 		b.end()
 		a.end()
-		if got := notes.PairMachine(a.disk) + notes.PairMachine(b.disk); got != "ab" {
+		if got := a.marked() + b.marked(); got != "ab" {
 			w.Errorf("the directories are marked with %q", got)
 		}
 		a = a.again().alone()
@@ -281,7 +295,7 @@ func TestADirectoryIsMarkedWhileItBelongsToAPair(t *testing.T) {
 		if stranger.start().returns(time.Minute); !errors.Is(stranger.err, object.ErrDenied) {
 			w.Errorf("Open with a bucket that refuses: %v", stranger.err)
 		}
-		if got := notes.PairMachine(a.disk); got != "" {
+		if got := a.marked(); got != "" {
 			w.Errorf("after the pair has ended, the directory is marked with %q", got)
 		}
 	})

@@ -52,7 +52,7 @@ var importTable = map[string]row{
 	"aofhttp/tokenfile": {code: []string{"aofhttp", "internal/fsys", "internal/reload", "github.com/pelletier/go-toml/v2"}},
 	"internal/reload":   {},
 	"internal/conns":    {code: []string{"internal/fsys"}, tests: []string{"test/kit/pipes"}},
-	"aofclient":         {code: []string{".", "internal/sent", "internal/conns", "internal/wire", "internal/ctxerr"}, tests: []string{"aofhttp", "aoftest", "object/objecttest", "test/kit", "test/kit/pipes"}},
+	"aofclient":         {code: []string{".", "internal/sent", "internal/conns", "internal/wire", "internal/ctxerr"}, tests: []string{"aofhttp", "aoftest", "object", "object/objecttest", "test/kit", "test/kit/pipes"}},
 	"test/kit/pipes":    {},
 	"internal/serve":    {code: []string{".", "internal/memory", "internal/checkup", "internal/conns", "internal/reload", "internal/wire", "aofhttp", "aofhttp/tokenfile", "aofprom", "github.com/prometheus/client_golang/", "github.com/coreos/go-systemd/v22/"}, tests: []string{"aoftest", "object/objecttest"}},
 	"aofprom":           {code: []string{".", "aofhttp", "internal/wire", "github.com/prometheus/client_golang/"}, tests: []string{"aoftest", "internal/metric", "object/objecttest", "github.com/prometheus/client_model/go"}},

@@ -178,7 +178,8 @@ export class Now {
     this.bucket.hidden = !line;
     fill(this.bucket, s.bucket_has ? sentence(visible(line)) : line ? `${visible(line)}.` : null); // a name keeps its case
     this.lease.hidden = !s.pair;
-    say(this.lease, s.pair ? `This is ${visible(s.pair.name)}. ${sentence(s.pair.warns)}` : '');
+    const role = { leads: 'the leader', lapsed: 'the leader, whose lease has run out' }[s.pair?.role] ?? 'a follower';
+    say(this.lease, s.pair ? `This is ${visible(s.pair.name)}, ${role}. ${sentence(s.pair.warns)}` : '');
     const copies = s.pair?.role === 'follows' ? ['Nothing of the log would be lost with this disk: this machine follows, and reads the bucket.'] : !s.bucket ? [`This store has no bucket: everything${s.sends ? ' that is not sent' : ''} is on this disk alone. `, el('strong', null, 'Make backups'), ': ', el('code', null, 'aof backup DIR')]
       : alone ? [el('strong', null, many(alone, 'record')), ` (${size(s.only_here_bytes)}) would be lost with this disk.`]
         : s.upload_error ? ['Nothing would be lost with this disk, if the bucket still has what it got.'] : ['Nothing would be lost with this disk.'];
