@@ -298,6 +298,7 @@ func (a *app) withOwn(ctx context.Context, create bool, use func(*aof.Store) err
 	err = withBucket(ctx, cold, func(bucket object.Store) error {
 		o, watch := e.Given.Options, &storeWatch{told: a.told}
 		o.Cold, o.NewBucket, o.OnEvent, o.RetentionManual, o.Logger = bucket, a.newBucket, watch.event, !a.retains, a.log
+		o.UploadOnClose = a.log != nil // only aof serve has a logger
 		if o.UploadEvery = a.uploadEvery; !a.lasts {
 			o.UploadEvery = aof.Forever
 		}

@@ -138,6 +138,7 @@ func opener(ctx context.Context, a *app, bucket object.Store) func(*aof.Options)
 		why = "its file " + pairNote + " says so"
 	case lease > 0 && !a.isBackup(ctx):
 		why = "its settings have a lease"
+	case a.log != nil && !hasJournal(a.dir): // volumeGuard checks the bucket
 	case bucket != nil && !isServed(ctx, a.dir):
 		if held := leaseOf(ctx, bucket); held.Length > 0 {
 			why = "its bucket has a lease, taken last by " + held.Name

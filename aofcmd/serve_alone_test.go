@@ -8,12 +8,14 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/checkup"
+	"github.com/aof2/aof/internal/wire"
 	"github.com/aof2/aof/object"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
@@ -39,6 +41,18 @@ func refusingBucket(t *testing.T, status int, code string) string {
 	return "s3://bucket/prefix?region=us-east-1&endpoint=" + server.URL
 }
 
+func TestAStoppedServerUploadsItsBacklog(t *testing.T) {
+	t.Parallel()
+	needSignals(t)
+	c, bucket := newCLI(t), fileURL(t.TempDir())
+	s := c.serve("--cold", bucket, "--upload-every", "1h")
+	c.okPipe("1\n", "append", "orders", "--ack", "bucket")
+	c.okPipe("2\n3\n", "append", "orders")
+	if code, got := s.stop(), newCLI(t).ok("cat", "orders", "--bucket", bucket); code != exitDone || got != "1\n2\n3\n" {
+		t.Errorf("exit code %d, and the bucket has %q:\n%s", code, got, &s.stderr)
+	}
+}
+
 func TestAnEmptyVolumeIsRefusedUntilItIsRestored(t *testing.T) {
 	t.Parallel()
 	c, bucket := newCLI(t), fileURL(bucketWithALog(t))
@@ -51,6 +65,34 @@ func TestAnEmptyVolumeIsRefusedUntilItIsRestored(t *testing.T) {
 	c.okPipe("2\n", "append", "orders")
 	if got := c.ok("cat", "orders"); got != "1\n2\n" {
 		t.Errorf("the log has %q", got)
+	}
+}
+
+func TestAServerStartsOnAnEmptyVolumeWithoutItsBucket(t *testing.T) {
+	t.Parallel()
+	needSignals(t)
+	for _, appends := range []bool{false, true} {
+		c, away := newCLI(t), refusingBucket(t, http.StatusForbidden, "AccessDenied")
+		s := c.serveBy(c.keyed("serve", "--json", "--listen", "none", "--cold", away))
+		findings := decode[wire.Now](t, c.run("top", "--json").stdout).Findings
+		if !slices.ContainsFunc(findings, func(f wire.Finding) bool { return f.Kind == "unchecked" && f.Urgent }) {
+			t.Errorf("no urgent problem is reported: %+v", findings)
+		}
+		bucket := fileURL(bucketWithALog(t))
+		if !appends {
+			s.kill()
+			c.ok("restore", "--from", bucket)
+			continue
+		}
+		c.okPipe("a\nb\n", "append", "orders")
+		if s.stop() != exitDone {
+			t.Errorf("the server did not stop cleanly:\n%s", &s.stderr)
+		}
+		c.wantText(s.stderr.String(), "records that remain only on this disk: 2")
+		r := c.run("serve", "--listen", "none", "--cold", bucket)
+		if c.wantText(r.stderr, "a second log with 2 records", "`aof restore --from"); r.code != exitUnavailable {
+			t.Errorf("the restart: %+v", r)
+		}
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -65,6 +67,8 @@ func (h *Handler) now(awaited bool) wire.Now {
 	}
 	if dir := h.dir.Load(); dir != nil {
 		state.FreeInodes, state.Inodes = inodes(*dir)
+		_, err := os.Stat(filepath.Join(*dir, checkup.UncheckedFile))
+		state.Unchecked = err == nil
 	}
 	state.Pair, state.UploadEvery = wire.OfPair(s), s.Options().UploadEvery
 	state.Kept = h.kept()

@@ -48,6 +48,8 @@ type State struct {
 	DiskErr error // why Free and Disk are not known
 	Awaited bool  // the bucket is being asked whether it is there, and has not answered
 
+	Unchecked bool // the directory has an UncheckedFile
+
 	Certificate *x509.Certificate // that clients see, nil for none
 	Distrust    error             // what those say who refuse it again and again
 	Refused     Refused
@@ -77,7 +79,7 @@ func (s *State) Findings() []wire.Finding {
 	found := []wire.Finding{}
 	for _, look := range []func(*State) *wire.Finding{
 		(*State).lapsed, (*State).tookOver, (*State).noFollower, (*State).stuck, (*State).sameName, (*State).behind,
-		(*State).kept, (*State).stale, (*State).followerKept, (*State).tokensDiffer, (*State).uploadInterval,
+		(*State).maybeSecondLog, (*State).kept, (*State).stale, (*State).followerKept, (*State).tokensDiffer, (*State).uploadInterval,
 		(*State).readOnly, (*State).full, (*State).backup, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).inodes, (*State).notUploading,
 		(*State).unable, (*State).clock, (*State).alone, (*State).held, (*State).surges, (*State).silent, (*State).slow, (*State).unchecked,
 		(*State).unsent, (*State).senderGap, (*State).senderSilent, (*State).sendersUnknown,
