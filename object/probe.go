@@ -36,7 +36,7 @@ type Probe struct {
 	HidesAbsent     bool // reading an absent object is ErrDenied instead of ErrNotFound
 	CachesAbsent    bool // an object was still ErrNotFound after it had been created
 	MatchesAbsent   bool // a put with IfMatch succeeds although there is no object
-	NeedsConditions bool // a put without a condition is refused
+	NeedsConditions bool // with MarksCount: a put without a condition is refused
 	RefusesEmpty    bool // a put of an empty object is refused
 
 	// Step is the first of "write", "read", "if absent", "if match", "fresh", "checksum", "delete" that failed, or "".

@@ -35,8 +35,8 @@ func (p Probe) Limitations() (found []string) {
 		{p.ListLags, "listings lag behind puts, so a new follower or object can be noticed late"},
 		{p.MatchesAbsent, "a put with If-Match creates an absent object, so an emptied bucket can be noticed " +
 			"late: upgrade the server (MinIO: to a release after September 2025)"},
-		{p.NeedsConditions, "puts without a condition are refused, so a damaged object must be deleted " +
-			"before it can be uploaded again"},
+		{p.NeedsConditions, "puts without a condition are refused, so an object that was deleted cannot be " +
+			"uploaded again until its delete marker is removed"},
 		{p.RefusesEmpty, "empty objects are refused, so forget can fail: upgrade the server"},
 		{p.MarksCount, marksCount},
 	} {
@@ -102,10 +102,12 @@ func (p *prober) recreate() (string, error) {
 	p.found.CachesAbsent = created == nil && absent
 	p.found.MarksCount = p.found.MarksCount || exists && absent
 
-	err := p.put(Bytes(text()), PutOptions{})
-	p.found.NeedsConditions = errors.Is(err, ErrDenied)
-	if err := unlessRefused(err); err != nil {
-		return "", err
+	if p.found.MarksCount { // only then does a log put without a condition
+		err := p.put(Bytes(text()), PutOptions{})
+		p.found.NeedsConditions = errors.Is(err, ErrDenied)
+		if err := unlessRefused(err); err != nil {
+			return "", err
+		}
 	}
 	return "", unlessRefused(p.remove())
 }

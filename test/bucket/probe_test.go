@@ -251,9 +251,9 @@ func TestWhatAFirstUploadCosts(t *testing.T) {
 		bucket, o := kit.WithBucket()
 		d, s, _ := kit.Active(t, o)
 		for life, want := range []objecttest.Counts{
-			{objecttest.Put: 14 + 3, objecttest.Get: 5 + 2, objecttest.Head: 3 + 1, objecttest.Delete: 2},
+			{objecttest.Put: 13 + 3, objecttest.Get: 5 + 2, objecttest.Head: 3 + 1, objecttest.Delete: 2},
 			// Of a snapshot that the former life may have left.
-			{objecttest.Put: 14 + 3, objecttest.Get: 5 + 2, objecttest.Head: 3 + 1, objecttest.Delete: 2 + 1},
+			{objecttest.Put: 13 + 3, objecttest.Get: 5 + 2, objecttest.Head: 3 + 1, objecttest.Delete: 2 + 1},
 		} {
 			want[objecttest.List] = 2
 			before := bucket.Requests()

@@ -77,7 +77,7 @@ func TestAProbeTellsLimitationsFromUnusableBuckets(t *testing.T) {
 		{quirk: "denies lists", warning: "s3:ListBucket"},
 		{quirk: "drops lists", script: silent(objecttest.List), warning: "listing fails"},
 		{quirk: "matches absent", warning: "If-Match creates an absent object"},
-		{quirk: "needs conditions", warning: "puts without a condition"},
+		{quirk: "needs conditions"},
 		{quirk: "refuses empty", warning: "empty objects"},
 		{quirk: "caches absent", warning: "caching of 404"},
 		{quirk: "hides absent", warning: "a new store cannot start", unusable: true},
@@ -106,6 +106,18 @@ func TestAProbeTellsLimitationsFromUnusableBuckets(t *testing.T) {
 	}
 }
 
+func TestAProbeWarnsIfADeletedObjectCanNeverBePutAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := objecttest.NewMemory()
+		m.Behave(objecttest.Server{MarksCount: true})
+		found, err := open(t, &quirky{Memory: m, quirk: "needs conditions"}, Config{}).Probe(t.Context())
+		if err != nil || !strings.Contains(found, "puts without a condition") {
+			t.Errorf("%q, %v", found, err)
+		}
+	})
+}
+
 func TestProbesThatOverlapFindWhatASingleOneFinds(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(40) {
@@ -121,7 +133,7 @@ func TestProbesThatOverlapFindWhatASingleOneFinds(t *testing.T) {
 					defer tier.Close()
 					<-time.After(time.Duration(i*seed) * 3 * time.Millisecond)
 					found, err := tier.Probe(t.Context())
-					if puts := tier.Counters().Put.Requests.Load(); err != nil || strings.HasPrefix(found, Limited) || puts != 14 {
+					if puts := tier.Counters().Put.Requests.Load(); err != nil || strings.HasPrefix(found, Limited) || puts != 13 {
 						t.Errorf("seed %d: %q, %v, after %d puts", seed, found, err, puts)
 					}
 				})
