@@ -10,8 +10,6 @@ import (
 
 // This file has the health checks of a server for the stores that send to it.
 
-const sendersRunbook = "A sender is silent or has a gap"
-
 // Senders is what is wrong with the stores that send to a server.
 type Senders struct {
 	Gap, Silent SenderProblem
@@ -43,7 +41,7 @@ func (s *State) senderGap() *wire.Finding {
 		stream = fmt.Sprintf("stream %q", gap.Stream)
 	}
 	return &wire.Finding{
-		Kind: "sender-gap", Runbook: sendersRunbook,
+		Kind: "sender-gap", Runbook: unsentRunbook,
 		What: fmt.Sprintf("Records of sender %q are missing from %s: its %s.%s",
 			gap.Name, stream, human.Seqs(gap.First, gap.Last), gap.others()),
 		Why: "They were trimmed or damaged at the sender before it could send them",
@@ -57,7 +55,7 @@ func (s *State) senderSilent() *wire.Finding {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "sender-silent", Runbook: sendersRunbook,
+		Kind: "sender-silent", Runbook: unsentRunbook,
 		What: fmt.Sprintf("Sender %q has been silent for %s.%s", p.Name, lasting(p.For), p.others()),
 		Do: "Check that it runs and can reach this server: `aof info` on that machine says why sending fails. " +
 			"This warning ends when the sender returns, or after 31 days of silence.",
@@ -70,7 +68,7 @@ func (s *State) sendersUnknown() *wire.Finding {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "unchecked", What: "The senders could not be checked.", Why: Plain(s.Senders.Err), Runbook: sendersRunbook,
+		Kind: "unchecked", What: "The senders could not be checked.", Why: Plain(s.Senders.Err), Runbook: unsentRunbook,
 		Do: "Check again in a minute. If this lasts, `aof info` says why their cursors cannot be read.",
 	}
 }
