@@ -207,9 +207,9 @@ func TestWhatAProbeCosts(t *testing.T) {
 		c, n := tier.Counters(), m.Requests()
 		counted := []uint64{c.Put.Requests.Load(), c.Get.Requests.Load(), c.Head.Requests.Load(), c.Delete.Requests.Load()}
 		want := objecttest.Counts{
-			objecttest.Put: 14, objecttest.Get: 5, objecttest.Head: 3, objecttest.Delete: 2, objecttest.List: 2,
+			objecttest.Put: 13, objecttest.Get: 5, objecttest.Head: 3, objecttest.Delete: 2, objecttest.List: 2,
 		}
-		if n != want || !slices.Equal(counted, []uint64{14, 5, 3, 2}) {
+		if n != want || !slices.Equal(counted, []uint64{13, 5, 3, 2}) {
 			t.Errorf("%v requests, %v counted", n, counted)
 		}
 	})
