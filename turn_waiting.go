@@ -82,7 +82,7 @@ func (c *candidate) await(ctx context.Context) (*Store, error) {
 	for {
 		s, pause, err := c.step(ctx)
 		if err == nil { // a directory whose settings were refused has joined no pair
-			c.markDirectory()
+			c.markDirectory(s)
 		}
 		if s == nil && ctx.Err() != nil {
 			err = ctxerr.Error(ctx)
