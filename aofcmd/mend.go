@@ -42,7 +42,7 @@ with more damage is replaced by one that has its readable records.
 
 The exit code is 1 as long as records are missing that were not given up, or a pack is damaged
 and the bucket with its copy cannot be read. With BACKUP or --give-up, it is also 1 if something
-stays damaged.
+stays damaged. It is never 0 while the store stays read-only.
 
 With --json, mended are the files that were replaced, damaged those for which no intact copy
 was found, and found is how many missing records are back. uploaded are damaged objects whose

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aoftest"
@@ -289,8 +290,12 @@ func TestMendReplacesADamagedSnapshot(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		kit.Run(t, fmt.Sprint("restart ", restart), func(t *testing.T) {
 			d, s, st := kit.Active(t, kit.HotOnly())
-			kit.Fill(t, st, 3, 100)
-			kit.Expect(t, "seal", s.Seal(kit.Ctx), nil)
+			for range 2 {
+				kit.Fill(t, st, 3, 100)
+				kit.Expect(t, "seal", s.Seal(kit.Ctx), nil)
+				kit.PassTime(time.Minute)
+			}
+			kit.Create(t, s, "later") // so that the next snapshot has another name
 			s, _ = kit.Reopen(t, d, s, kit.HotOnly())
 			d.FlipBit(s.Recovery().Snapshot, 800)
 			if restart {
