@@ -19,12 +19,13 @@ const (
 
 	// maxTries bounds how often one call tries again to write a head or snapshot whose answers are lost.
 	maxTries = 4
-	// maxSnapshotBytes bounds the snapshot that is read into memory, whatever size a head gives for it.
-	maxSnapshotBytes = 1 << 30
 	// EpochStep is how far a restored store's epoch and ids are beyond those that the bucket knows. The original store may
 	// have lived on without the bucket, and no number that it has given out since may be given again.
 	EpochStep = segment.GenerationEpochs
 )
+
+// maxSnapshotBytes bounds the snapshot that is read into memory, whatever size a head gives for it. Tests lower it.
+var maxSnapshotBytes int64 = 1 << 30
 
 var (
 	// ErrNoHead says that nothing was ever shipped to the bucket, or that the bucket was emptied.
@@ -392,7 +393,7 @@ func (b *Bucket) ShipSnapshot(ctx context.Context, seq uint64, snapshot []byte) 
 	if err := b.usable(); err != nil {
 		return err
 	}
-	if seq < b.head.Snapshot.Seq || seq == 0 || len(snapshot) == 0 || len(snapshot) > maxSnapshotBytes {
+	if seq < b.head.Snapshot.Seq || seq == 0 || len(snapshot) == 0 {
 		return fmt.Errorf("a snapshot of %d bytes up to decision %d cannot be shipped behind one up to %d", len(snapshot), seq, b.head.Snapshot.Seq)
 	}
 	if err := b.finish(ctx); err != nil {
@@ -456,6 +457,10 @@ func (b *Bucket) renewed(ref SnapshotRef) Head {
 // putSnapshot returns once the object is known to be there. No other life ever puts this key, and the object is not
 // deleted before a head has listed it.
 func (b *Bucket) putSnapshot(ctx context.Context, ref SnapshotRef, snapshot []byte) error {
+	if ref.Size > maxSnapshotBytes {
+		return fmt.Errorf("put %s: the catalog takes %d bytes, and a restore reads at most %d: delete or trim streams",
+			ref.SnapshotKey, ref.Size, maxSnapshotBytes)
+	}
 	body := object.Bytes(snapshot)
 	var err error
 	for range maxTries {
