@@ -45,7 +45,7 @@ var situations = map[string][]situation{
 	"Syncs are slow":             {{"another program", aBusyDisk}},
 	"The program is not scraped": {{"an expired certificate", anExpiredCertificate}},
 	"Clients are refused":        {{"lost tokens", lostTokens}, {"an expired token", anExpiredToken}},
-	"The disk is lost":           {{"with a bucket", aLostDisk}},
+	"The disk is lost":           {{"with a bucket", aLostDisk}, {"in a pair", aLostDiskInAPair}},
 	"Somebody deleted or trimmed the wrong thing": {
 		{"with a backup", deletedWithABackup},
 		{"the stream is there again", deletedAndSentAgain},
