@@ -228,6 +228,7 @@ var importTable = map[string]row{
 	},
 	"test/kernel":   {code: []string{".", "internal/segment", "internal/fsys", "object", "golang.org/x/sys/"}},
 	"test/released": {code: []string{".", "aoftest", "object/objecttest", "github.com/klauspost/compress/zstd", "golang.org/x/sys/"}}, // what writes fixtures uses the public API only: see there
+	"test/proxy":    {tests: []string{"internal/drill"}},
 	"test/rules":    {},
 }
 
