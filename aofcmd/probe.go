@@ -82,12 +82,12 @@ func (a *app) probe(ctx context.Context, url string) error {
 		if dir, isDir := strings.CutPrefix(bucket.Address(), "file://"); isDir {
 			tidy = tidies(a.note, filepath.FromSlash(dir))
 		}
-		return a.probeBucket(ctx, url, bucket)
+		return probeBucket(ctx, a, url, bucket)
 	})
 }
 
 // probeBucket runs the test that a store runs, with the same retries.
-func (a *app) probeBucket(ctx context.Context, url string, bucket object.Store) error {
+func probeBucket(ctx context.Context, a *app, url string, bucket object.Store) error {
 	tier := cold.Open(cold.Config{Store: bucket})
 	defer func() { _ = tier.Close() }() // it has read no pack
 	found, err := tier.Examine(ctx)

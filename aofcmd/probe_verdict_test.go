@@ -30,7 +30,7 @@ func TestAProbeTellsUnusableFromLimitedAndUnavailable(t *testing.T) {
 				bucket.Behave(c.server)
 				bucket.SetScript(c.script)
 				var out bytes.Buffer
-				err := (&app{out: &out, err: &out}).probeBucket(t.Context(), "s3://b", bucket)
+				err := probeBucket(t.Context(), &app{out: &out, err: &out}, "s3://b", bucket)
 				var failed *failure
 				if errors.As(err, &failed) {
 					out.WriteString(failed.what)

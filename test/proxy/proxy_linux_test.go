@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -37,12 +38,13 @@ func eachProxy(t *testing.T, test func(t *testing.T, proxy string)) {
 }
 
 func TestAProxySendsEachAppendToTheLeaderOnce(t *testing.T) {
+	program := filepath.Join(t.TempDir(), "aof")
+	build := sync.OnceValues(exec.Command("go", "build", "-o", program, "../../cmd/aof").CombinedOutput)
 	eachProxy(t, func(t *testing.T, proxy string) {
-		dir := t.TempDir()
-		program, bucket := filepath.Join(dir, "aof"), "file://"+t.TempDir()
-		if out, err := exec.Command("go", "build", "-o", program, "../../cmd/aof").CombinedOutput(); err != nil {
+		if out, err := build(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
+		dir, bucket := t.TempDir(), "file://"+t.TempDir()
 		pair, err := drill.Start(t.Context(), drill.Options{
 			Program: program, Dir: dir, Cold: [2]string{bucket, bucket}, Lease: 3 * time.Second,
 		})
