@@ -132,7 +132,7 @@ func readManifest(ctx context.Context, bucket object.Store) (head cold.Head, err
 
 // mark records in the directory whether the next start has to check the bucket.
 func (g *volumeGuard) mark(found bucketLog) {
-	const text = "This store was created in an empty directory. `aof serve` checks that its bucket holds no other log.\n"
+	const text = "This store was created in an empty directory. `aof serve` checks its bucket for another log.\n"
 	var err error
 	if path := filepath.Join(g.dir, checkup.UncheckedFile); found == noLog || found == ownLog {
 		err = os.Remove(path)

@@ -48,7 +48,8 @@ func TestAStoppedServerUploadsItsBacklog(t *testing.T) {
 	s := c.serve("--cold", bucket, "--upload-every", "1h")
 	c.okPipe("1\n", "append", "orders", "--ack", "bucket")
 	c.okPipe("2\n3\n", "append", "orders")
-	if code, got := s.stop(), newCLI(t).ok("cat", "orders", "--bucket", bucket); code != exitDone || got != "1\n2\n3\n" {
+	code := s.stop()
+	if got := newCLI(t).ok("cat", "orders", "--bucket", bucket); code != exitDone || got != "1\n2\n3\n" {
 		t.Errorf("exit code %d, and the bucket has %q:\n%s", code, got, &s.stderr)
 	}
 }
@@ -183,7 +184,8 @@ func TestRestoreIfNeeded(t *testing.T) {
 	skips(fileURL(t.TempDir()), "empty")
 	unmounted := fileURL(filepath.Join(t.TempDir(), "orders"))
 	c.fails(exitUnavailable, []string{"mount its disk"}, "restore", "--if-needed", "--from", unmounted)
-	for status, code := range map[int]string{http.StatusForbidden: "AccessDenied", http.StatusNotFound: "NoSuchBucket"} {
+	refusals := map[int]string{http.StatusForbidden: "AccessDenied", http.StatusNotFound: "NoSuchBucket"}
+	for status, code := range refusals {
 		r := c.withKeys("restore", "--if-needed", "--from", refusingBucket(t, status, code))
 		c.wantFailure(r, exitUnavailable, "not known whether", code)
 	}

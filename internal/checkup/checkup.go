@@ -79,7 +79,8 @@ func (s *State) Findings() []wire.Finding {
 	found := []wire.Finding{}
 	for _, look := range []func(*State) *wire.Finding{
 		(*State).lapsed, (*State).tookOver, (*State).noFollower, (*State).stuck, (*State).sameName, (*State).behind,
-		(*State).maybeSecondLog, (*State).kept, (*State).stale, (*State).followerKept, (*State).tokensDiffer, (*State).uploadInterval,
+		(*State).maybeSecondLog,
+		(*State).kept, (*State).stale, (*State).followerKept, (*State).tokensDiffer, (*State).uploadInterval,
 		(*State).readOnly, (*State).full, (*State).backup, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).inodes, (*State).notUploading,
 		(*State).unable, (*State).clock, (*State).alone, (*State).held, (*State).surges, (*State).silent, (*State).slow, (*State).unchecked,
 		(*State).unsent, (*State).senderGap, (*State).senderSilent, (*State).sendersUnknown,
