@@ -141,7 +141,7 @@ type restore struct {
 	// For the takeover of a machine with a lease; otherwise nil.
 	leased   *cold.Bucket                             // takes the bucket
 	vacate   func(*cold.Head, *catalog.Catalog) error // is called before the directory is changed
-	fits     func(*tail.Listing) error                // says why the machine has no room for the tail
+	fits     func(all, largest int64) error           // says why the machine has no room for the tail
 	fileSize int64                                    // of the machine's hot files; 0 keeps the files of the former owner
 }
 
@@ -297,7 +297,7 @@ func (r *restore) judgeTail(ctx context.Context, chain cold.Chain) error {
 		return r.lacksTail(listing, hole)
 	}
 	if err == nil && r.fits != nil {
-		err = r.fits(listing)
+		err = r.fits(listing.Bytes())
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/aof2/aof/internal/coordinator"
 	"github.com/aof2/aof/internal/fsys"
+	"github.com/aof2/aof/internal/shipped"
 	"github.com/aof2/aof/internal/tail"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/object"
@@ -16,65 +17,112 @@ import (
 // This file finds out in advance whether a failover would work. It runs the same checks as the failover does before it
 // takes the bucket, so the two cannot disagree.
 
-// rehearsal is the result of the last check.
+// rehearseWithin limits one check.
+const rehearseWithin = 30 * time.Second
+
+// rehearsal checks the bucket in a goroutine of its own, so that a request that stalls delays no failover.
 type rehearsal struct {
-	at     time.Time
-	head   cold.Head
-	pieces int   // of the journal tail, in the follower's memory
-	needs  int64 // disk space for the journal tail
-	err    error
+	source  *shipped.Source // keeps the snapshot that it has read for the failover
+	last    rehearsed
+	running chan rehearsed // gets the result; nil unless a check runs
+	cancel  context.CancelFunc
+}
+
+// rehearsed is the result of one check.
+type rehearsed struct {
+	at           time.Time // zero if the check says nothing
+	head         cold.Head
+	pieces       int   // of the journal tail, in the follower's memory
+	all, largest int64 // see tail.Listing.Bytes
+	err          error
+}
+
+// stop ends the running check, if there is one.
+func (h *rehearsal) stop() {
+	if h.running != nil {
+		h.cancel()
+		<-h.running
+		h.running = nil
+	}
+}
+
+// heldPieces returns the pieces of the journal tail that the follower has in memory, and that count under head.
+func (c *candidate) heldPieces(head *cold.Head) []*tail.Piece {
+	if c.follower == nil {
+		return nil
+	}
+	return c.follower.life.Load().view.bucket.Held(head)
 }
 
 // newRestore prepares the restore of a failover. The caller calls done, which frees the follower's pieces of the tail.
 func (c *candidate) newRestore(head *cold.Head) (r *restore, done func()) {
-	if c.follower != nil {
-		c.source.Held = c.follower.life.Load().view.bucket.Held(head)
-	}
+	c.rehearsal.stop()
 	r = &restore{
-		newDir: newDir{fs: fsys.Guard(c.fs, c.lock)}, objects: c.opts.Cold, random: c.random, source: c.source,
+		newDir: newDir{fs: fsys.Guard(c.fs, c.lock)}, objects: c.opts.Cold, random: c.random, source: c.rehearsal.source,
 		fits: c.fitsTail, fileSize: c.opts.HotFileSize,
 	}
-	return r, func() { c.source.Held = nil }
+	r.source.Held = c.heldPieces(head)
+	return r, func() { r.source.Held = nil }
 }
 
-// rehearse returns why a restore from head would fail. It checks at most once a lease, and only if something may have
-// changed: a follower has the snapshot and the tail in memory, so it does not depend on their objects any more.
+// rehearse returns why a restore would fail, according to the last check. It waits only for the first one.
 func (c *candidate) rehearse(ctx context.Context, head *cold.Head) error {
-	r, done := c.newRestore(head)
-	defer done()
-	last, pause := &c.rehearsed, min(head.Lease.Length, time.Minute)
+	h := &c.rehearsal
+	if h.running == nil && c.rehearsalDue(head) {
+		r, done := c.newRestore(head)
+		ctx, h.cancel = context.WithTimeout(ctx, rehearseWithin)
+		h.running = make(chan rehearsed, 1)
+		go func(head cold.Head, result chan<- rehearsed) {
+			found := r.rehearse(ctx, &head)
+			done()
+			result <- found
+		}(*head, h.running)
+	}
+	if h.running != nil && (h.last.at.IsZero() || len(h.running) > 0) {
+		if found := <-h.running; !found.at.IsZero() {
+			h.last = found
+		}
+		h.cancel()
+		h.running = nil
+	}
+	return cmp.Or(h.last.err, c.fitsTail(h.last.all, h.last.largest))
+}
+
+// rehearsalDue allows one check a lease, and none while nothing changes: a follower has the snapshot and the tail in
+// memory, so it does not depend on their objects any more.
+func (c *candidate) rehearsalDue(head *cold.Head) bool {
+	last, pause := &c.rehearsal.last, min(head.Lease.Length, time.Minute)
 	switch {
-	case last.err != nil, !tellsTheSame(head, &last.head), len(c.source.Held) != last.pieces:
+	case last.err != nil, !tellsTheSame(head, &last.head), len(c.heldPieces(head)) != last.pieces:
+		return time.Since(last.at) >= pause
 	case c.follower == nil || c.follower.behind() > pause: // the tail may have changed unnoticed
-		pause = time.Minute
-	default:
-		return c.hasRoom(last.needs)
+		return time.Since(last.at) >= time.Minute
 	}
-	if time.Since(last.at) < pause {
-		return cmp.Or(last.err, c.hasRoom(last.needs))
+	return false
+}
+
+// rehearse checks the snapshot and the journal tail that head names.
+func (r *restore) rehearse(ctx context.Context, head *cold.Head) rehearsed {
+	found := rehearsed{head: *head, pieces: len(r.source.Held)}
+	r.fits = func(all, largest int64) error { found.all, found.largest = all, largest; return nil }
+	if _, found.err = r.source.Fold(ctx, head); found.err == nil {
+		found.err = r.judgeTail(ctx, head.Chain)
 	}
-	limited, cancel := context.WithTimeout(ctx, probeWithin)
-	defer cancel()
-	_, err := c.source.Fold(limited, head)
-	if err == nil {
-		err = r.judgeTail(limited, head.Chain)
-	}
-	if err != nil && limited.Err() != nil {
-		err = fmt.Errorf("check the bucket for a failover: %w: no response within %v", object.ErrUnavailable, probeWithin)
-	} else if err != nil {
-		if now, failed := c.bucket.Look(limited); failed == nil && !tellsTheSame(&now, head) {
-			return last.err // the leader deletes objects once it has replaced the manifest
+	if found.err != nil && ctx.Err() != nil {
+		found.err = fmt.Errorf("check the bucket for a failover: %w: no response within %v",
+			object.ErrUnavailable, rehearseWithin)
+	} else if found.err != nil {
+		if now, err := r.source.Look(ctx); err == nil && !tellsTheSame(&now, head) {
+			return rehearsed{} // the leader deletes objects once it has replaced the manifest
 		}
 	}
-	last.at, last.head, last.pieces, last.err = time.Now(), *head, len(c.source.Held), err
-	return err
+	found.at = time.Now()
+	return found
 }
 
 // fitsTail returns why this machine could not accept appends after restoring a journal tail. The tail may exceed
 // HotBudget for a moment, as long as each of its hot files can be compressed and uploaded.
-func (c *candidate) fitsTail(l *tail.Listing) error {
-	all, largest := l.Bytes()
-	c.rehearsed.needs = all
+func (c *candidate) fitsTail(all, largest int64) error {
 	if budget := c.opts.WarmBudget; budget > 0 && largest > 2*coordinator.LargestCut(budget) {
 		return fmt.Errorf("%w: the leader has uploaded %d KiB at once, and their pack may not fit into this machine's "+
 			"WarmBudget of %d KiB; give both machines the same budgets", ErrFull, largest>>10, budget>>10)
@@ -86,12 +134,12 @@ func (c *candidate) fitsTail(l *tail.Listing) error {
 const leastFree = 1 << 20
 
 // hasRoom returns an error unless the disk has space for a new store with a journal tail of that size.
-func (c *candidate) hasRoom(tail int64) error {
+func (c *candidate) hasRoom(tailBytes int64) error {
 	if c.holds != nil && c.holds.Store != [16]byte{} {
 		return nil // clearing that store frees space
 	}
 	// Each hot file of the tail is compressed before it is removed.
-	needs := leastFree + tail + min(tail, c.opts.HotFileSize)
+	needs := leastFree + tailBytes + min(tailBytes, c.opts.HotFileSize)
 	if u, err := c.fs.Usage(); err == nil && (u.Free < needs || u.NoNames) {
 		return fmt.Errorf("%w: the disk has no room for the store, which needs %d KiB: %w",
 			ErrFull, needs>>10, fsys.ErrNoSpace)

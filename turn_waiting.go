@@ -33,7 +33,7 @@ type candidate struct {
 	zero      time.Time // of the steady clock
 	watch     lease.Watch
 	kept      keptWatch
-	rehearsed rehearsal
+	rehearsal rehearsal
 	interim   *interim // set between a restore and the first attempt to lead
 
 	holds    *holding   // nil until the directory is read, and after it has changed
@@ -60,9 +60,9 @@ type candidate struct {
 
 // The times of a candidate.
 const (
-	lookWithin  = 5 * time.Second  // for one look at the head
-	probeWithin = 20 * time.Second // for a probe
-	triesAgain  = 2 * time.Second  // the pause after a failed attempt that has not taken the bucket
+	lookWithin  = 5 * time.Second // for one look at the head
+	probeWithin = time.Minute     // for a probe, which takes up to 20 s on some healthy servers
+	triesAgain  = 2 * time.Second // the pause after a failed attempt that has not taken the bucket
 )
 
 // newCandidate makes no request. The caller holds the lock of the directory.
@@ -72,6 +72,7 @@ func newCandidate(dir string, o *Options, at site, events *eventFeed) *candidate
 		site: at, dir: dir, opts: o, events: events, random: random, zero: time.Now(), takes: make(chan chan error),
 		bucket: cold.NewBucket(o.Cold, random), source: shipped.NewSource(o.Cold, random),
 		announcer: lease.NewAnnouncer(o.Cold, o.Name, o.Address, random()),
+		rehearsal: rehearsal{source: shipped.NewSource(o.Cold, random)},
 	}
 }
 
@@ -79,6 +80,7 @@ func newCandidate(dir string, o *Options, at site, events *eventFeed) *candidate
 func (c *candidate) await(ctx context.Context) (*Store, error) {
 	defer c.announcer.Withdraw()
 	defer c.endInterim()
+	defer c.rehearsal.stop()
 	for {
 		s, pause, err := c.step(ctx)
 		if err == nil { // a directory whose settings were refused has joined no pair
