@@ -479,7 +479,7 @@ func (r *Reader) translate(err error) error {
 	case errors.As(err, &far):
 		return &NotLocalError{Stream: r.name, First: Seq(far.First), Last: Seq(far.Last)}
 	case errors.Is(err, cold.ErrUnavailable):
-		return fmt.Errorf("%w: stream %q: %w", ErrUnavailable, r.name, err)
+		return fmt.Errorf("%w: stream %q: %w", ErrUnavailable, r.name, notEOF(err))
 	case errors.Is(err, read.ErrStale):
 		return fmt.Errorf("%w: %w", ErrStale, err)
 	case errors.Is(err, journal.ErrGone):

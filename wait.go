@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
 	"sync/atomic"
 
@@ -221,8 +222,17 @@ func translate(err error) error {
 		{object.ErrChecksum, ErrUnavailable}, // damaged in transit; damage at rest is ErrDamaged
 	} {
 		if errors.Is(err, pair.inner) {
-			return fmt.Errorf("%w: %w", pair.public, err)
+			return fmt.Errorf("%w: %w", pair.public, notEOF(err))
 		}
+	}
+	return err
+}
+
+// notEOF keeps only the text of an error that matches io.EOF, so that it cannot pass for the end of the records. A
+// caller's object.Store may report a closed connection that way.
+func notEOF(err error) error {
+	if errors.Is(err, io.EOF) {
+		return errors.New(err.Error())
 	}
 	return err
 }

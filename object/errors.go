@@ -105,10 +105,14 @@ func (e *Error) Error() string {
 	return b.String()
 }
 
-// Unwrap returns the kind and the cause.
+// Unwrap returns the kind and the cause. In place of io.EOF, which a closed connection gives, it returns
+// io.ErrUnexpectedEOF: a reader would otherwise take the failure for the end of its records.
 func (e *Error) Unwrap() []error {
-	if e.Err == nil {
+	switch {
+	case e.Err == nil:
 		return []error{e.Kind}
+	case errors.Is(e.Err, io.EOF):
+		return []error{e.Kind, io.ErrUnexpectedEOF}
 	}
 	return []error{e.Kind, e.Err}
 }

@@ -45,6 +45,7 @@ var kindOfCode = map[string]error{
 	"SlowDown":                   object.ErrUnavailable,
 	"Throttling":                 object.ErrUnavailable,
 	"ThrottlingException":        object.ErrUnavailable,
+	"KMS.ThrottlingException":    object.ErrUnavailable,
 	"RequestLimitExceeded":       object.ErrUnavailable,
 	"QuotaExceeded":              object.ErrUnavailable, // like a full disk: room may come
 	"XMinioStorageFull":          object.ErrUnavailable,
