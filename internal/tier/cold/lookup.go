@@ -36,11 +36,25 @@ func sizeOf(ctx context.Context, objects object.Store, key string) (int64, error
 	switch {
 	case err == nil:
 		_ = body.Close() // only the size matters
-	case errors.Is(err, object.ErrRange), errors.Is(err, object.ErrArchived): // it has no byte that can be read
-		info, err = objects.Head(ctx, key)
+	case !errors.Is(err, object.ErrNotFound) && !errors.Is(err, object.ErrUnavailable): // it may be empty or archived
+		refused := err
+		if info, err = objects.Head(ctx, key); deniedAsAbsent(ctx, objects, refused, err) {
+			return -1, nil
+		}
 	}
 	if errors.Is(err, object.ErrNotFound) {
 		return -1, nil
 	}
 	return info.Size, err
+}
+
+// deniedAsAbsent reports whether the errors of a get and a head stand for an absent object. S3 denies both for an absent
+// key if the policy allows listings only with a condition. It then still serves the manifest.
+func deniedAsAbsent(ctx context.Context, objects object.Store, get, head error) bool {
+	refusal, known := errors.AsType[*object.Error](get)
+	if !known || refusal.Code != "AccessDenied" || !errors.Is(head, object.ErrDenied) {
+		return false
+	}
+	_, err := objects.Head(ctx, headKey)
+	return err == nil
 }
