@@ -86,7 +86,10 @@ func (co *core) forgottenFile(cat *catalog.Catalog) uint64 {
 	defer co.mu.Unlock()
 	for _, f := range co.mu.merging.forgets {
 		for _, file := range f.files {
-			if cat.Packed(file) && co.mayRecycle(cat, file, true) {
+			if !cat.Packed(file) {
+				continue
+			}
+			if co.mover.LetGo(cat, file); co.mover.GoesSoon(cat, file) { // Forget is a person's order
 				return file
 			}
 		}

@@ -189,8 +189,10 @@ func (co *core) oldestUncut(cat *catalog.Catalog) uint64 {
 //
 // The call has an effect. A damaged file is usually kept for the records that its pack lacks. With mustGo, or once its
 // dead records are old enough, that protection ends for the rest of this life, and recycle gives these records up.
+// It lasts while the journal tail in the bucket may have them.
 func (co *core) mayRecycle(cat *catalog.Catalog, file uint64, mustGo bool) bool {
-	if mustGo || cat.AnyDied() && co.isOld(cat, file) && co.mayHoldDead(cat, file) {
+	due := mustGo || cat.AnyDied() && co.isOld(cat, file) && co.mayHoldDead(cat, file)
+	if due && !co.mover.MayRescue(cat, file) {
 		co.mover.LetGo(cat, file)
 	}
 	return co.mover.GoesSoon(cat, file)

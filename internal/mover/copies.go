@@ -94,6 +94,27 @@ func (cs *Copies) LetGo(cat *catalog.Catalog, file uint64) {
 	}
 }
 
+// MayRescue reports whether the journal tail in the bucket may have records that the pack of a hot file lacks. The tail
+// is searched for them before the bucket is told of the pack.
+func (cs *Copies) MayRescue(cat *catalog.Catalog, file uint64) bool {
+	f, _ := cat.File(file)
+	open, _ := cat.MissingIn(f.Pack)
+	switch {
+	case len(open) == 0 || cat.Claim() == 0:
+		return false
+	case cs.Bucket == nil || cs.Tail.Rescued(open):
+		return true
+	}
+	chained := cs.Bucket.Head.State().Chain.Claim != 0
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if !cs.mu.looked || cs.mu.toldOpen == 0 {
+		return chained || !cs.mu.looked
+	}
+	_, told := cs.mu.told.PackFile(f.Pack)
+	return chained && !told
+}
+
 // yields reports whether LetGo has allowed a hot file to be removed.
 func (cs *Copies) yields(file uint64) bool {
 	cs.mu.Lock()

@@ -60,6 +60,24 @@ func TestTheTailMendsARecordThatIsDamagedBeforeItsCut(t *testing.T) {
 	}
 }
 
+// The hot file is due for removal, because it also holds a deleted stream.
+func TestDeletedAgeGivesUpNoRecordThatTheTailHas(t *testing.T) {
+	kit.Run(t, "", func(t *testing.T) {
+		bucket, o := kit.WithBucket()
+		o.DeletedAge = time.Minute
+		d, s, _ := tailed(t, o, 3)
+		_, err := appendAcked(kit.Ctx, kit.Create(t, s, "deleted"))
+		kit.Expect(t, "append", err, nil)
+		kit.Expect(t, "delete", s.DeleteStream(kit.Ctx, "deleted"), nil)
+		flip(d, s, kit.Text(3))
+		bucket.SetScript(kit.Fails(objecttest.Get, "tail/", refused))
+		kit.Expect(t, "seal", s.Seal(kit.Ctx), nil)
+		kit.PassTime(10 * time.Minute)
+		bucket.SetScript(nil)
+		expectWhole(t, s, o, 4)
+	})
+}
+
 func TestARecordThatIsDamagedInTheTailTooHoldsNothingUp(t *testing.T) {
 	kit.Run(t, "", func(t *testing.T) {
 		bucket, o := kit.WithBucket()
