@@ -16,7 +16,7 @@ type timeFormat struct {
 // docker compose logs are removed beforehand, so they combine with every format.
 var timeFormats = []timeFormat{
 	// ISO 8601 and its relatives: RFC 5424 syslog, logfmt, CSV, PostgreSQL, nginx errors, MongoDB before 4.4.
-	{text: pattern(`(?:<\d+>1? ?)?(?:time=|ts=)?"?\[?{iso}`)},
+	{text: pattern(`(?:<\d+>1? ?)?(?:(?:level=\w+ )?(?:time=|ts=))?"?\[?{iso}`)},
 	// RFC 3164 syslog, "Jul  2 10:00:00", and Apache errors, "[Tue Jul 02 10:00:00.123456 2024]".
 	{text: pattern(`(?:<\d+>)?\[?(?:{weekday} )?{month}  ?{day},? (?:{year} )?{clock}`)},
 	// klog, "E0702 10:00:00.123456", and glog, which may write the year.

@@ -79,14 +79,15 @@ func TestATimestampIsUsedWholeOrNotAtAll(t *testing.T) {
 		"02:00:00": {" SGT INFO", " CST +0800"},
 		"04:15:00": {" +0545", "+05:45"},
 		"15:00:00": {" \u22120500", " EST", " -05 [7] LOG:"},
-		"10:00:00": {"z", " utc", "Z -0500", " +0000", " -00:00"},
+		"10:00:00": {"z", " utc", "Z -0500", " +0000", " -00:00", " UTC -0.5", " UTC +15551234567"},
 		"21:00:00": {"\u202fPM", " p.m.", "pm", " P.M. x", " p.\u00a0m."},
 		"20:00:00": {" PM CEST", " p.m. GMT+2"},
 		"09:00:00": {"", " a.m.", " POST /", " START", " [WEB] x", "-INFO-x", "INFO", " -12.4 C", "\t-1200", " amber"},
 		"": {
 			" BRT x", " NPT", " MESZ", " ET", " PST", " XYZ [7] LOG:", " Europe/Nowhere", " Pacific Standard Time",
 			" (Central European Summer Time)", "FOO", " +2", " -12 x", " +530", "+25:00", " +02:60", "+020", "+02:0",
-			" UTC+5.5", " +02:00:30", " CET-1", " +020000", " GMT+99",
+			" UTC+5.5", " +02:00:30", " CET-1", " +020000", " GMT+99", " UTC -1000 points", " [CAT] x", "\tPM", "\tUTC\tx",
+			"\t+0200", " cest", ", UTC", " 下午",
 		},
 	} {
 		for _, ending := range endings {
@@ -99,6 +100,21 @@ func TestATimestampIsUsedWholeOrNotAtAll(t *testing.T) {
 	}
 	if got := new(Times).Of([]byte(`{"time":"2024-07-02 10:00:00 Ortszeit"}`), importTime); !got.IsZero() {
 		t.Errorf("part of a field gave %s", got)
+	}
+}
+
+func TestASyslogHostIsNoPartOfTheTimestamp(t *testing.T) {
+	t.Parallel()
+	for _, rest := range []string{"pm cron: x", "utc-01 sshd[1]: x", "CAT sshd[1]: x", "2001 sshd[1]: x", "z su: x"} {
+		times := Times{Year: 2024}
+		if got := inUTC(times.Of([]byte("Jul  2 10:00:00 "+rest), importTime)); got != "2024-07-02 09:00:00" {
+			t.Errorf("%q: got %q (%v)", rest, got, times.Unusable)
+		}
+	}
+	for _, line := range []string{"Tue Jul  2 10:00:00 2024, x", "level=info ts=2024-07-02T09:00:00Z msg=x"} {
+		if got := inUTC(new(Times).Of([]byte(line), importTime)); got != "2024-07-02 09:00:00" {
+			t.Errorf("%q: got %q", line, got)
+		}
 	}
 }
 

@@ -21,8 +21,15 @@ var (
 	halfDay  = regexp.MustCompile(`^` + gap + `([AaPp])(?:\.` + gap + `)?[Mm]\b\.?`)
 	zoneWord = regexp.MustCompile(`^(` + gap + `[(\[]?)(` + areas + `/[\w/+-]+|[A-Za-z]+\b)`)
 	offset   = regexp.MustCompile(`^(` + gap + `[(\[]?)([-+\x{2212}])(\d+(?:[:.]\d+)*)`)
-	lateYear = regexp.MustCompile(`^ +((?:19|20)\d\d)(?:$|[\s\]]|: )`)
+	lateYear = regexp.MustCompile(`^ +((?:19|20)\d\d)(?:$|[^\w.:-]|: )`)
 	process  = regexp.MustCompile(`^ \[\d+\]`) // PostgreSQL writes its process ID directly after the zone.
+
+	// hostAndTag is the rest of a syslog header. Without a process ID, the first word may also be a zone.
+	hostAndTag = regexp.MustCompile(`^ (\S+) [\w./-]+(\[\d+\])?: `)
+	// detached may belong to the timestamp, although a tab or a comma sets it apart, or it is in another language.
+	detached = regexp.MustCompile(`^(?:[\t,]\s*(?:[AP]M\b|[-+]0\d:?\d\d\b|` + areas + `/)| ?[上下]午)`)
+	nextWord = regexp.MustCompile(`^[\s,]+([A-Za-z]{3,4})\b`)
+	english  = regexp.MustCompile(`^(?i:cat|eat|wat|west|wet|wit)$`)
 
 	validOffset = regexp.MustCompile(`^(0?\d|1[0-4])(?::?([0-5]\d))?$`)
 	longZone    = regexp.MustCompile(`^ \(?(?:[A-Z][a-z.]+ ){0,3}` +
@@ -68,8 +75,8 @@ func (s *stamp) complete(after []byte) error {
 	if rest != "" && rest[0] >= '0' && rest[0] <= '9' {
 		return errInvalid
 	}
-	if s.spelled && s.year < 0 && hostName.MatchString(rest) && !universal(rest[1:4]) {
-		return nil // In syslog, "pm-db1" and "EAST-2" are hosts.
+	if s.spelled && s.year < 0 && beginsWithHost(rest) {
+		return nil
 	}
 	rest = s.cutYear(rest)
 	if m := halfDay.FindStringSubmatch(rest); m != nil {
@@ -82,10 +89,29 @@ func (s *stamp) complete(after []byte) error {
 	}
 	rest, err := s.cutZone(rest)
 	rest = s.cutYear(rest)
-	if err == nil && s.zoneName == "" && s.alone && strings.TrimSpace(rest) != "" {
+	if err == nil && s.zoneName == "" && (s.alone && strings.TrimSpace(rest) != "" || mayBelong(rest)) {
 		return errZone
 	}
 	return err
+}
+
+// beginsWithHost reports whether the text after a syslog timestamp names a host, such as "pm-db1" or "EAST-2".
+func beginsWithHost(rest string) bool {
+	if m := hostAndTag.FindStringSubmatch(rest); m != nil && (m[2] != "" || m[1] != strings.ToUpper(m[1])) {
+		return !universal(m[1]) && !strings.ContainsAny(m[1], "/+")
+	}
+	return hostName.MatchString(rest) && !universal(rest[1:4])
+}
+
+// mayBelong reports whether text that was not understood may still be a zone, or AM or PM.
+func mayBelong(rest string) bool {
+	if m := nextWord.FindStringSubmatch(rest); m != nil {
+		word := strings.ToUpper(m[1])
+		if _, known := zones[word]; known && (word == m[1] || !english.MatchString(word)) {
+			return true
+		}
+	}
+	return detached.MatchString(rest)
 }
 
 func universal(name string) bool {
@@ -111,6 +137,8 @@ func (s *stamp) cutZone(rest string) (string, error) {
 		word, after := m[2], rest[len(m[0]):]
 		capitals := len(word) <= 5 && word == strings.ToUpper(word)
 		switch {
+		case isZone(word) && strings.HasSuffix(m[1], "[") && !universal(word) && !strings.Contains(word, "/"):
+			return rest, errZone // "[CAT]" may be a category.
 		case isZone(word):
 			s.zoneName, rest = word, after
 		case level.MatchString(word):
@@ -125,11 +153,12 @@ func (s *stamp) cutZone(rest string) (string, error) {
 	digits, after := m[3], rest[len(m[0]):]
 	// After a space, "-12.4" is part of the message, "+02" and "+5:30" are offsets, and "-12" may be either.
 	certain := m[1] == "" || digits[0] == '0' || process.MatchString(after)
-	if !certain && strings.Contains(digits, ".") {
+	clock := strings.Contains(digits, ":")
+	if m[1] != "" && !clock && (strings.Contains(digits, ".") || len(digits) > len("hhmmss")) {
 		return rest, nil
 	}
 	parts := validOffset.FindStringSubmatch(digits)
-	if parts == nil || len(digits) == 3 || !certain && len(digits) < 3 {
+	if parts == nil || len(digits) == 3 || !certain && !clock && (len(digits) < 3 || universal(s.zoneName)) {
 		return rest, errZone
 	}
 	minutes := 60*number(parts[1]) + max(number(parts[2]), 0)
