@@ -46,6 +46,9 @@ func decodeCounted(c *call, text []byte, v any) error {
 		if err := c.bodies.Hold(sentStreamBytes * int64(streams)); err != nil {
 			return err
 		}
+		if streams > len(text)/leastStreamJSON { // without a memory limit, nothing else bounds them
+			return problem("invalid", "the body has streams without a name")
+		}
 		err = json.Unmarshal(text, v)
 	}
 	if err != nil {
@@ -53,6 +56,9 @@ func decodeCounted(c *call, text []byte, v any) error {
 	}
 	return nil
 }
+
+// leastStreamJSON is less than the JSON of any stream with an ID and a name takes.
+const leastStreamJSON = 12
 
 // The memory that a sender's request takes: for each byte of its JSON, and also for each stream and each part, whose
 // JSON can be as short as two bytes.

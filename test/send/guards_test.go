@@ -45,10 +45,20 @@ func TestShortJSONForManyStreamsCountsAgainstTheMemoryLimit(t *testing.T) {
 	})
 }
 
+func TestStreamsWithoutNamesAreRefusedBeforeTheyAreDecoded(t *testing.T) {
+	t.Parallel()
+	between(t, func(t *testing.T, _, centre *node) {
+		status, body := centre.post("/v1/sent/cursors", `{"streams":[`+strings.Repeat("{},", 100)+"{}]}")
+		if status != http.StatusBadRequest || !strings.Contains(string(body), "streams without a name") {
+			t.Errorf("status %d: %s", status, body)
+		}
+	})
+}
+
 func TestAResponseCoversAtMostAThousandStreams(t *testing.T) {
 	t.Parallel()
 	between(t, func(t *testing.T, _, centre *node) {
-		status, text := centre.post("/v1/sent/cursors", `{"streams":[`+strings.Repeat("{},", 1500)+"{}]}")
+		status, text := centre.post("/v1/sent/cursors", `{"streams":[`+strings.Repeat(`{"name":"a b"},`, 1500)+"{}]}")
 		equal(t, "status and streams", []int{status, strings.Count(text, `"refused"`)}, []int{http.StatusOK, 1000})
 	})
 }
