@@ -136,7 +136,7 @@ func TestTheAdviceNamesTheCopyThatIsWhole(t *testing.T) {
 		{[]string{"warm/1"}, "`aof hydrate s`", "backup"},
 		{[]string{"packs/1"}, "`aof upload`", "backup"},
 		{[]string{"warm/1", "packs/1"}, "`aof mend BACKUP --tier all`", "hydrate"},
-		{[]string{"snapshot/1"}, "remove it", "backup"},
+		{[]string{"snapshot/1"}, "replaces it", "backup"},
 		{[]string{"snapshots/1"}, "`aof upload`", "backup"},
 		{[]string{"owner"}, "`aof upload --adopt`", "backup"},
 	} {

@@ -145,9 +145,22 @@ func (t *lastingTarget) attempt(ctx context.Context, b *aof.Batch, again bool) (
 		return 0, t.wentBack()
 	}
 	if err == nil {
+		t.passJump(ctx, len(b.Records))
 		t.last, t.records = t.heard.Durable, t.records+uint64(len(b.Records))
 	}
 	return first, err
+}
+
+// passJump moves began forward if the first batch was also the first one after a restore, which makes the places jump.
+// That jump is no sign of a restore during this append.
+func (t *lastingTarget) passJump(ctx context.Context, records int) {
+	if t.records > 0 {
+		return
+	}
+	now, err := t.end(ctx)
+	if err == nil && now.Store == t.began.Store && now.Place > t.began.Place && follow.Replaced(now, t.began) {
+		t.began.Place = now.Place - uint64(records)
+	}
 }
 
 // isOlder tells a store that went back to before the stream was made from one in which the stream was deleted.

@@ -270,7 +270,7 @@ func (a *app) mended(ctx context.Context, s *aof.Store, rep *aof.MendReport) err
 		return &failure{
 			code: exitDamage, what: plural(len(rep.Damaged), "file or object is still damaged", "files or objects are still damaged"),
 			do: "`aof verify --tier all` says what to do. If the disk or the bucket failed, run the same command again. " +
-				"If an object is gone, mount its disk or put it back; if it is lost, run `aof mend --give-up` first",
+				"If an object is gone, mount its disk or put it back. If it is lost, run `aof mend --give-up` first",
 		}
 	}
 	return nil

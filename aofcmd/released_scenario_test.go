@@ -327,7 +327,7 @@ func (s *scene) refusals() {
 	s.aof("verify --json # of damage")
 	s.aof("cat orders # of damage")
 	s.aof("info orders --json # of damage")
-	s.write(path, 20, []byte("?"))
+	s.write(path, 20, []byte("??")) // a single changed byte would be repaired
 	s.aof("verify --json # of a lost thread")
 	s.aof("append orders # to a lost thread", "one more\n")
 	s.newer("journal/current", 0, 4096)

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/settings"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/object"
 	"github.com/aof2/aof/object/location"
@@ -49,7 +50,7 @@ func whyNoRestore(ctx context.Context, dir, from string) (string, error) {
 	case head.Lease.Length > 0:
 		return "the bucket has a lease, so `aof serve --lease` fetches the log by itself", nil
 	case head.LastSeq() == 0:
-		return "the bucket is empty", nil
+		return "the bucket " + settings.WithoutSecrets(from) + " is empty", nil
 	}
 	return "", nil
 }

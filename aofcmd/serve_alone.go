@@ -43,7 +43,8 @@ type volumeGuard struct {
 	dir   string
 	url   string // of the bucket, without secrets
 	log   *slog.Logger
-	lease cold.Lease // in the manifest that was read last
+	head  cold.Head // the manifest that was read last
+	warn  sync.Once // of a bucket directory that does not exist
 }
 
 // run calls serve unless the bucket holds another log. If that turns out only later, it ends the context of serve.
@@ -98,8 +99,11 @@ func (g *volumeGuard) watch(ctx context.Context, found bucketLog) bucketLog {
 func (g *volumeGuard) check(ctx context.Context) (bucketLog, error) {
 	bucket := g.store.Options().Cold
 	head, err := readManifest(ctx, bucket)
-	switch g.lease = head.Lease; {
+	switch g.head = head; {
 	case errors.Is(err, cold.ErrNoHead):
+		if errors.Is(err, fs.ErrNotExist) {
+			g.warn.Do(func() { g.log.Warn("the bucket's directory does not exist: is its disk mounted?", "bucket", g.url) })
+		}
 		return noLog, nil
 	case !hasJournal(g.dir) && (err == nil || errors.Is(err, cold.ErrDamaged) || errors.Is(err, cold.ErrVersion)):
 		return otherLog, nil // a store without data has written no manifest
@@ -146,9 +150,15 @@ func (g *volumeGuard) mark(found bucketLog) {
 
 // refusal is the failure of a server whose bucket holds another log.
 func (g *volumeGuard) refusal() error {
-	if g.lease.Length > 0 {
+	if g.head.Lease.Length > 0 {
 		return usagef("give it the same --lease as the other machine and an empty directory. If the pair is gone, "+
-			"use `aof restore`", "the bucket has a lease, taken last by %s, and no lease is set", g.lease.Name)
+			"use `aof restore`", "the bucket has a lease, taken last by %s, and no lease is set", g.head.Lease.Name)
+	}
+	if g.head.Claim != 0 && g.head.LastSeq() == 0 {
+		return &failure{
+			code: exitUnavailable, what: "appends are refused: another store has taken the bucket, and uploaded nothing yet",
+			do: "start that store, or name an empty bucket or prefix",
+		}
 	}
 	f := &failure{
 		code: exitUnavailable, what: "appends are refused: the bucket already holds a log, and " + g.dir + " does not",

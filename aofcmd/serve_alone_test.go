@@ -63,7 +63,7 @@ func TestAnEmptyVolumeIsRefusedUntilItIsRestored(t *testing.T) {
 	}
 	c.ok("restore", "--from", bucket, "--if-needed")
 	c.serve()
-	c.okPipe("2\n", "append", "orders")
+	c.okPipe("2\n", "append", "orders", "--ack", "bucket") // the first append after a restore makes the places jump
 	if got := c.ok("cat", "orders"); got != "1\n2\n" {
 		t.Errorf("the log has %q", got)
 	}
