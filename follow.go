@@ -114,7 +114,7 @@ func newFollower(front *Store) (*follower, error) {
 	f := &follower{front: front, ended: make(chan struct{}), feed: &streamFeed{tell: front.events.emitStream}}
 	front.follower, f.asked = f, make(chan struct{}, 1)
 	f.candidate = newCandidate(front.dir, &front.opts, front.site, front.events)
-	f.candidate.follower = f
+	f.candidate.follower, f.candidate.mu.problem = f, errUnchecked
 	blank, err := mirror(nil, shipped.State{Catalog: catalog.New()}, front.opts, nil)
 	if err == nil {
 		f.life.Store(f.lifeOf(blank))

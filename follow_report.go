@@ -32,15 +32,15 @@ func (c *candidate) report(ctx context.Context) lease.Report {
 // markDirectory keeps commands from opening the directory without a lease. A full disk must not keep the machine from
 // following, so a failure is only reported. s is the store if it is open by now: its budget has to count the file.
 func (c *candidate) markDirectory(s *Store) {
-	if c.marked {
+	if s == nil && c.marked != nil && *c.marked == c.seen {
 		return
 	}
-	c.marked = true
+	c.marked = new(c.seen)
 	dir := fsys.Guard(c.fs, c.lock)
 	if s != nil {
 		dir = s.room
 	}
-	if err := notes.MarkPair(dir, c.opts.Name); err != nil {
+	if err := notes.MarkPair(dir, c.opts.Name, c.seen); err != nil {
 		err = fmt.Errorf("commands may not notice that this directory belongs to a pair: %w", err)
 		c.events.emit(Event{Kind: EventFailed, Err: err})
 	}

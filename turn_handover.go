@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/aof2/aof/internal/budget"
@@ -34,6 +35,9 @@ func (l *leading) handOverWhileFull(ctx context.Context) {
 		if since = cmp.Or(since, time.Now()); time.Since(since) < s.opts.Lease || time.Now().Before(next) {
 			continue
 		}
+		if all := l.roster.Followers(); len(all) > 0 && !slices.ContainsFunc(all, isReady) {
+			continue // a futile offer would use up the ten minutes
+		}
 		pause, err := l.handOver(ctx)
 		if err != nil && !failed && s.use(ctx) == nil {
 			s.events.emit(Event{Kind: EventFailed, Err: fmt.Errorf(
@@ -42,6 +46,8 @@ func (l *leading) handOverWhileFull(ctx context.Context) {
 		failed, next = err != nil, time.Now().Add(pause)
 	}
 }
+
+func isReady(f lease.Follower) bool { return f.Problem == "" }
 
 // isDiskFull reports whether appends are refused for lack of disk space, and not by a budget.
 func isDiskFull(refusal error) bool {
@@ -54,7 +60,7 @@ func (l *leading) handOver(ctx context.Context) (pause time.Duration, err error)
 	s := l.store
 	limited, cancel := context.WithTimeout(ctx, s.opts.CloseTimeout)
 	defer cancel()
-	if err := l.uploadAccepted(limited); err != nil {
+	if err := s.uploads.accepted(limited); err != nil {
 		return s.opts.Lease, err
 	}
 	// The time is kept in the bucket, because the store is closed after a handover, and the disk has no room for it.
@@ -74,24 +80,10 @@ func (l *leading) handOver(ctx context.Context) (pause time.Duration, err error)
 	l.holder.Suspend()
 	limited, cancel = context.WithTimeout(ctx, lookWithin)
 	defer cancel()
-	if err := l.uploadAccepted(limited); err != nil {
+	if err := s.uploads.accepted(limited); err != nil {
 		l.holder.Resume()
 		return handoverEvery, err
 	}
 	l.holder.Offer(min(max(2*s.opts.Lease, 5*time.Second), time.Minute))
 	return handoverEvery, nil
-}
-
-// uploadAccepted returns when the bucket has all accepted records. The tail takes them in one put, and a follower has
-// the rest of it already. Packs could take seconds, in which no machine takes appends.
-func (l *leading) uploadAccepted(ctx context.Context) error {
-	s := l.store
-	if err := s.journal.WaitAccepted(ctx); err != nil {
-		return translate(err)
-	}
-	if s.uploads.mover.Flush(ctx) == nil {
-		return nil
-	}
-	passed, err := s.uploads.all(ctx)
-	return errors.Join(append(passed, err)...)
 }

@@ -64,11 +64,20 @@ func (l *leading) lead(ctx context.Context, s *Store) error {
 func (l *leading) watch() {
 	var ctx context.Context
 	ctx, l.cancel = context.WithCancel(context.Background())
-	l.watchers.Go(func() { l.roster.Run(ctx) })
+	l.watchers.Go(func() { l.roster.Run(ctx, l.checkTail) })
 	l.watchers.Go(func() {
 		l.recordReplaced(ctx)
 		l.handOverWhileFull(ctx)
 	})
+}
+
+// checkTail uploads packs if the journal tail has lost an object, which may be why a follower cannot take over.
+func (l *leading) checkTail(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, lookWithin)
+	defer cancel()
+	u := l.store.uploads
+	_ = u.mover.Tail.Check(ctx) // a check that fails is repeated with the next report
+	u.mendTail()
 }
 
 // recordReplaced renews the record of replaced leaders under the present claim, so that a successor trusts it.
@@ -202,7 +211,9 @@ func (l *leading) drain() {
 	s.journal.RefuseCallers()
 	ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
 	defer cancel()
-	l.drains, l.lacking = true, l.uploadAccepted(ctx)
+	if l.drains, l.lacking = true, s.uploads.insist(ctx, s.uploads.accepted); l.lacking == nil {
+		s.uploads.restock(ctx)
+	}
 }
 
 // closing ends the waits for the lease, which would keep the store's goroutines from ending.

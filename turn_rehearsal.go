@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/aof2/aof/internal/budget"
 	"github.com/aof2/aof/internal/coordinator"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/shipped"
@@ -123,15 +124,15 @@ func (r *restore) rehearse(ctx context.Context, head *cold.Head) rehearsed {
 // fitsTail returns why this machine could not accept appends after restoring a journal tail. The tail may exceed
 // HotBudget for a moment, as long as each of its hot files can be compressed and uploaded.
 func (c *candidate) fitsTail(all, largest int64) error {
-	if budget := c.opts.WarmBudget; budget > 0 && largest > 2*coordinator.LargestCut(budget) {
+	if warm := c.opts.WarmBudget; warm > 0 && largest > 2*coordinator.LargestCut(warm) {
 		return fmt.Errorf("%w: the leader has uploaded %d KiB at once, and their pack may not fit into this machine's "+
-			"WarmBudget of %d KiB; give both machines the same budgets", ErrFull, largest>>10, budget>>10)
+			"WarmBudget of %d KiB; give both machines the same budgets", ErrFull, largest>>10, warm>>10)
 	}
 	return c.hasRoom(all)
 }
 
 // leastFree is less than any store needs to begin.
-const leastFree = 1 << 20
+const leastFree = 2 << 20
 
 // hasRoom returns an error unless the disk has space for a new store with a journal tail of that size.
 func (c *candidate) hasRoom(tailBytes int64) error {
@@ -140,7 +141,11 @@ func (c *candidate) hasRoom(tailBytes int64) error {
 	}
 	// Each hot file of the tail is compressed before it is removed.
 	needs := leastFree + tailBytes + min(tailBytes, c.opts.HotFileSize)
-	if u, err := c.fs.Usage(); err == nil && (u.Free < needs || u.NoNames) {
+	u, err := c.fs.Usage()
+	if c.opts.HotBudget == 0 {
+		needs += budget.Untouched(u.Total)
+	}
+	if err == nil && (u.Free < needs || u.NoNames) {
 		return fmt.Errorf("%w: the disk has no room for the store, which needs %d KiB: %w",
 			ErrFull, needs>>10, fsys.ErrNoSpace)
 	}

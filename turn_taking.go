@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,9 +114,9 @@ func (c *candidate) getReady(ctx context.Context, head *cold.Head, stand standin
 	return c.rehearse(ctx, head)
 }
 
-// fit says why this machine could not take over: its disk is full, or it cannot rely on the bucket.
+// fit says why this machine could not take over: its directory is gone or full, or it cannot rely on the bucket.
 func (c *candidate) fit(ctx context.Context) error {
-	if err := c.hasRoom(0); err != nil {
+	if err := cmp.Or(c.lock.Lost(), c.hasRoom(0)); err != nil {
 		return err
 	}
 	return c.probe(ctx)

@@ -12,6 +12,7 @@ import (
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/lease"
 	"github.com/aof2/aof/internal/mark"
+	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/shipped"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/object"
@@ -45,7 +46,7 @@ type candidate struct {
 	failures int        // attempts to lead, in a row, in which the bucket answered and was of no use
 	took     takeover   // the one that filled the directory, zero for none
 	said     string     // in the last EventWaiting
-	marked   bool       // markDirectory was called
+	marked   *bool      // seen at the last call of markDirectory; nil before the first
 	unheard  bool       // the last announcement failed
 
 	takes   chan chan error // requests to take over at once, each with room for its answer
@@ -122,18 +123,22 @@ func (c *candidate) step(ctx context.Context) (s *Store, pause time.Duration, er
 	switch {
 	case ctx.Err() != nil:
 		return nil, 0, nil
-	case errors.Is(err, cold.ErrNoHead) && !c.seen:
-		return c.lead(ctx, nil)
-	case err != nil && !c.seen && !mayPass(err):
+	case err == nil:
+		c.seen = true
+		c.watch.Saw(&head, time.Since(c.zero))
+		return c.act(ctx, &head)
+	case c.seen, mayPass(err) && !errors.Is(err, cold.ErrNoHead):
+	case !errors.Is(err, cold.ErrNoHead):
 		return nil, 0, err
-	case err != nil:
-		c.say(c.leader(), translate(err))
-		c.answer(translate(err))
-		return nil, c.watch.Pause(), nil
+	case c.holds.Store != [16]byte{} || !notes.PairHasLog(c.fs):
+		return c.lead(ctx, nil)
+	default:
+		err = fmt.Errorf("%w. This machine has followed a log, so it starts no second one: "+
+			"mount the bucket's disk, or remove %s from the directory", err, notes.PairName)
 	}
-	c.seen = true
-	c.watch.Saw(&head, time.Since(c.zero))
-	return c.act(ctx, &head)
+	c.say(c.leader(), translate(err))
+	c.answer(translate(err))
+	return nil, c.watch.Pause(), nil
 }
 
 // act is step after a look that has succeeded.
@@ -164,7 +169,11 @@ func (c *candidate) act(ctx context.Context, head *cold.Head) (s *Store, pause t
 		c.attempt(c.getReady(ctx, head, stand))
 	}
 	if ctx.Err() == nil {
-		c.say(head.Lease, c.problem)
+		leader := head.Lease
+		if c.watch.MayTake() { // its lease has ended
+			leader.Name, leader.Address = "", ""
+		}
+		c.say(leader, c.problem)
 		c.announce(ctx)
 	}
 	return nil, c.watch.Pause(), nil
@@ -264,6 +273,8 @@ func (c *candidate) say(leader cold.Lease, problem error) {
 	case leader.Length == 0:
 		detail = "the bucket has an owner without a lease"
 		problem = cmp.Or(problem, errNoLease)
+	case leader.Name == "":
+		detail = "no machine leads, and this one has not taken over yet"
 	}
 	c.mu.Lock()
 	other := leader.Name != c.mu.leader.Name || leader.Address != c.mu.leader.Address
@@ -278,6 +289,8 @@ func (c *candidate) say(leader cold.Lease, problem error) {
 	}
 }
 
+var errUnchecked = fmt.Errorf("%w: this machine has not finished its first check of the bucket", ErrUnavailable)
+
 var errNoLease = fmt.Errorf("%w: its owner has no lease, so nothing takes over by itself; "+
 	"give the owner a lease, or use `aof take` if it is gone", ErrFenced)
 
@@ -286,6 +299,9 @@ func (c *candidate) announce(ctx context.Context) {
 	err := c.announcer.Announce(ctx, c.report(ctx))
 	if err != nil && !c.unheard && ctx.Err() == nil {
 		c.events.emit(Event{Kind: EventFailed, Err: translate(err)})
+		if errors.Is(err, object.ErrDenied) { // the rights may have changed since the probe
+			c.probed = nil
+		}
 	}
 	c.unheard = c.announcer.Failed()
 }

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/locator"
 )
 
 // atClose implements Options.UploadOnClose. A leader has already tried to upload its backlog, so for it atClose only
@@ -21,7 +23,7 @@ func (u *uploads) atClose() {
 	if s.leading == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
 		defer cancel()
-		err = u.backlog(ctx)
+		err = u.insist(ctx, u.backlog)
 	}
 	if left := s.Stats().OnlyHere.Records; left > 0 {
 		err = cmp.Or(s.uploadErr(), err, errors.New("aof: the last upload did not finish"))
@@ -30,8 +32,26 @@ func (u *uploads) atClose() {
 	}
 }
 
-// backlog refuses further appends and uploads the accepted ones. It prefers the tail, which takes them in one request,
-// because compressing and uploading the whole open file could outlast ctx.
+// closeRetry is the pause between two attempts to upload at Close.
+const closeRetry = 250 * time.Millisecond
+
+// insist repeats an upload until ctx ends, as long as records are only on this disk and its error can pass.
+func (u *uploads) insist(ctx context.Context, upload func(context.Context) error) error {
+	for {
+		err := upload(ctx)
+		if !mayPass(err) || u.store.Stats().OnlyHere.Records == 0 {
+			return err
+		}
+		select {
+		case <-time.After(closeRetry):
+			u.mover.Retry()
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+// backlog refuses further appends and uploads the accepted ones.
 func (u *uploads) backlog(ctx context.Context) error {
 	s := u.store
 	s.journal.RefuseCallers()
@@ -49,11 +69,31 @@ func (u *uploads) backlog(ctx context.Context) error {
 			return errors.New("aof: the directory was copied or has an older format, and was only read")
 		}
 	}
+	return u.accepted(ctx)
+}
+
+// accepted returns when the bucket has all accepted records. It prefers the tail, which takes them in one request.
+// Packs could take seconds, in which no appends are accepted.
+func (u *uploads) accepted(ctx context.Context) error {
+	if err := u.store.journal.WaitAccepted(ctx); err != nil {
+		return translate(err)
+	}
 	if u.mover.Flush(ctx) == nil {
 		return nil
 	}
 	passed, err := u.all(ctx)
 	return errors.Join(append(passed, err)...)
+}
+
+// restock uploads again the packs on this disk that the bucket has lost, which the next leader would lack. It looks for
+// a second at most, and ignores failures: a gap does not prevent a handover, and the next leader reports it.
+func (u *uploads) restock(ctx context.Context) {
+	limited, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	missing, _ := locator.Absent(limited, u.store.ledger, u.mover.Bucket.Packs)
+	if len(missing) > 0 && len(u.mover.Restock(missing)) < len(missing) {
+		_, _ = u.sealed(ctx)
+	}
 }
 
 // mayCatchUp reports whether a store that was only read may upload the records of earlier runs. Reading alone must

@@ -36,7 +36,7 @@ func (c *call) ready() error {
 			return err
 		}
 	case "append":
-		if err := cmp.Or(notLeader(c.h.turn()), c.h.store.Writable()); err != nil {
+		if err := cmp.Or(notLeader(c.h.turn()), c.h.store.Writable(), c.h.superseded()); err != nil {
 			return err
 		}
 	default:

@@ -114,16 +114,17 @@ func (h *Handler) isBlind() bool {
 }
 
 // afterTurn is the error of a request as its client needs it in a pair. The turn may have ended while a change waited.
-// A reader may be ahead of a follower, and only the leader knows whether its cursor is of another history.
+// A reader may be ahead of this machine, and only a leader whose lease holds knows whether its cursor is of another
+// history.
 func afterTurn(c *call, err error) error {
 	if err == nil || !c.h.paired || c.route == nil || c.status != 0 || errors.Is(err, aof.ErrUnsettled) {
 		return err
 	}
 	t, p := c.h.store.Turn(), ProblemOf(err)
 	waited := p.Kind == "fenced" || p.Kind == "would-block" || p.Kind == "busy"
-	ahead := p.Kind == "diverged" || p.Kind == "stale" || p.Kind == "unavailable" ||
+	ahead := p.Kind == "diverged" || p.Kind == "stale" || p.Kind == "unavailable" && !t.Leads ||
 		p.Kind == "invalid" && p.Next != 0 || p.Kind == "not-found" && c.query.Has("after")
-	if c.route.needsTurn() && waited || ahead && !t.Leads {
+	if c.route.needsTurn() && waited || ahead {
 		if refused := notLeader(t); refused != nil {
 			return refused
 		}
@@ -150,6 +151,15 @@ func (h *Handler) checkReady() error {
 		return problem("not-leader", "this machine follows, and could not take over: GET /v1/store says why")
 	}
 	return nil
+}
+
+// superseded returns an error if another store has taken the bucket of a server without a lease. That server still
+// accepts appends, but can never upload them, so a load balancer should send them elsewhere.
+func (h *Handler) superseded() error {
+	if h.paired || h.store.Options().Cold == nil {
+		return nil
+	}
+	return checkup.Superseded(new(h.store.Stats()))
 }
 
 // kept describes the records that takeovers took back from this machine, if the handler knows where its store is.

@@ -99,6 +99,7 @@ func TestALeaderWhoseLeaseHasRunOutRefusesWithoutEffect(t *testing.T) {
 		equal(one.t, one.ask("POST", records, "refused").refused(503, "not-leader").Leader, "")
 		one.ask("GET", "/readyz?for=append", "").refused(503, "not-leader")
 		one.ask("GET", "/readyz", "").gives(200)
+		one.ask("GET", records+"?from=3", "").refused(503, "not-leader") // a successor may have that record
 		now, _ := one.now()
 		equal(one.t, now.Findings[0].Kind, "lapsed")
 		bucket.SetScript(nil)
@@ -106,6 +107,21 @@ func TestALeaderWhoseLeaseHasRunOutRefusesWithoutEffect(t *testing.T) {
 		one.ask("POST", records, "second").gives(201)
 		equal(one.t, one.ask("GET", records, "").texts(), []string{"first", "second"})
 	})
+}
+
+func TestASingleServerWhoseBucketWasTakenIsNotReadyForAppends(t *testing.T) {
+	t.Parallel()
+	bucket, o := kit.WithBucket()
+	_, store, st := kit.Active(t, o)
+	kit.Fill(t, st, 1, 10)
+	kit.Expect(t, "upload", store.Upload(t.Context()), nil)
+	s := serveStored(t, store, aofhttp.Options{Allow: aofhttp.Everybody})
+	s.ask("GET", "/readyz?for=append", "").gives(200)
+	kit.Restored(t, bucket)
+	kit.Fill(t, st, 1, 10)
+	kit.Expect(t, "upload", store.Upload(t.Context()), aof.ErrFenced)
+	s.ask("GET", "/readyz?for=append", "").refused(503, "fenced")
+	s.ask("GET", "/readyz", "").gives(200)
 }
 
 func TestAFollowerThatCouldNotTakeOverIsNotReady(t *testing.T) {

@@ -213,7 +213,7 @@ func (d *Disk) marginLocked(grow int64) int64 {
 // Wants is how much has to be free for Admit to say yes: of the limit, or of the disk where there is none.
 func (d *Disk) Wants(n, spare int64) int64 {
 	if d.limit == 0 {
-		return n + spare + untouched(d.Whole())
+		return n + spare + Untouched(d.Whole())
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -232,8 +232,8 @@ func (d *Disk) Left(spare int64) int64 {
 	return max(0, min(left, d.limit-d.Used()-d.Wants(0, spare)))
 }
 
-// untouched is what is left alone of a file system of that size.
-func untouched(total int64) int64 { return min(maxReserve, total/reserveOf) }
+// Untouched is the free space that a store without a limit leaves on a file system of that size.
+func Untouched(total int64) int64 { return min(maxReserve, total/reserveOf) }
 
 // Look says whether the disk has room for n bytes more, and without a limit for the spare and the reserve too.
 func (d *Disk) Look(n, spare int64) error {
@@ -241,7 +241,7 @@ func (d *Disk) Look(n, spare int64) error {
 	if err != nil {
 		return err
 	}
-	reserve := spare + untouched(u.Total)
+	reserve := spare + Untouched(u.Total)
 	if d.limit > 0 {
 		reserve = 0
 	}

@@ -48,12 +48,23 @@ func (s *State) notUploading() *wire.Finding {
 	default:
 		f.Do = "Run `aof probe` with the URL of the bucket: it says what the bucket refuses, and what to allow."
 	}
-	if strings.Contains(err.Error(), "the bucket has no head") {
+	if lacksManifest(err) {
 		f.Do = "If the bucket is a directory, check first that its disk is mounted: " +
 			"uploads continue once it is. " + f.Do
 	}
 	return f
 }
+
+// Superseded returns the upload error of a store whose bucket another store has taken, and nil otherwise. It leaves out
+// a backup, which never had the bucket, and a bucket without a manifest, which may be mounted later.
+func Superseded(s *aof.Stats) error {
+	if err := s.UploadErr; errors.Is(err, aof.ErrFenced) && !s.Backup && !lacksManifest(err) {
+		return err
+	}
+	return nil
+}
+
+func lacksManifest(err error) bool { return strings.Contains(err.Error(), "the bucket has no head") }
 
 // UncheckedFile is in the directory of a store that a server created while its bucket did not answer.
 const UncheckedFile = "unchecked.txt"

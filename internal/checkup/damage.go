@@ -49,6 +49,8 @@ func ofDamage(d *aof.KnownDamage) *wire.Finding {
 	f := &wire.Finding{Kind: "damage", Urgent: true, What: "The disk gave wrong bytes", Runbook: "Verify reports damage"}
 	if strings.HasPrefix(d.File, "packs/") {
 		f.What = "The bucket lacks an object, or gave wrong bytes"
+	} else if d.File == "" && d.First != 0 {
+		f.What = "No copy of some records is left on the disk or in the bucket"
 	}
 	switch {
 	case d.Write:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/aof2/aof"
@@ -34,7 +35,7 @@ func (s *State) lapsed() *wire.Finding {
 	}
 	f := &wire.Finding{
 		Kind: "lapsed", Urgent: true, What: "Appends are refused: the lease has run out.",
-		Why: fmt.Sprintf("It has not been renewed for %s, and another machine may have taken over", s.Pair.Lease()),
+		Why: fmt.Sprintf("It was not renewed within %s, and another machine may have taken over", s.Pair.Lease()),
 		Do: "`aof probe` with the URL of the bucket says what it answers from here. " +
 			"Once it does, this machine goes on by itself, or follows.",
 		Runbook: "The lease has run out",
@@ -52,7 +53,7 @@ func (s *State) stale() *wire.Finding {
 	return &wire.Finding{
 		Kind: "stale", Urgent: true, What: "This machine may be out of date: it is not ready, and serves no live readers.",
 		Why:     Reason(errors.New(s.Pair.Stale)),
-		Do:      "Read from the other machine. This one recovers by itself once the cause is gone.",
+		Do:      "Read from the other machine, if that is ready. This one recovers by itself once the cause is gone.",
 		Runbook: "The lease has run out",
 	}
 }
@@ -155,11 +156,28 @@ func (s *State) stuck() *wire.Finding {
 	if s.follows() && f.Problem == "" && s.Stats.ReadErr != nil {
 		why += ": " + Reason(s.Stats.ReadErr)
 	}
-	return &wire.Finding{
+	found := &wire.Finding{
 		Kind: "follower-stuck", What: name + " follows, and could not take over.", Why: why,
 		Do:      "On that machine, `aof probe` with the URL of the bucket says what it refuses, and what to allow.",
 		Runbook: "Nobody can take over",
 	}
+	if s.follows() && s.Pair.Leader == "" {
+		found.Urgent, found.What = true, found.What+" No leader is known."
+	}
+	for _, c := range stuckCauses {
+		if strings.Contains(f.Problem, c.says) {
+			found.Do = c.do
+		}
+	}
+	return found
+}
+
+// stuckCauses are the problems of a follower that a probe does not show. The leader knows them only as text.
+var stuckCauses = []struct{ says, do string }{
+	{"no room for the store", "Free disk space on that machine."},
+	{"WarmBudget", "Give that machine the leader's `warm_budget`, and restart it."},
+	{"its owner has no lease", "Restart the other server with `--lease`. If it is gone, run `aof take` here."},
+	{"starts no second one", "Mount the bucket's disk, or correct its URL."},
 }
 
 func (s *State) sameName() *wire.Finding {

@@ -57,11 +57,15 @@ func TestFindingsOfAPair(t *testing.T) {
 			turn: aof.Turn{Leads: true, Lapsed: true, Problem: errors.New("disk hangs"), Followers: []aof.Follower{good}},
 			kind: "lapsed", says: "disk hangs",
 		},
+		"no leader and no room": {
+			turn: aof.Turn{Problem: errors.New("the disk has no room for the store")}, kind: "follower-stuck",
+			says: "No leader is known.the disk has no room for the storeFree disk space",
+		},
 		"an old takeover": {turn: took(time.Hour)},
 		"behind":          {turn: leads(good), oldest: 40 * time.Second, kind: "behind", says: "take back 7 records"},
 		"kept":            {turn: aof.Turn{Leader: "b"}, kept: 1, kind: "kept", says: "1 record"},
 		"lapsed": {
-			turn: aof.Turn{Leads: true, Lapsed: true, Followers: []aof.Follower{good}}, kind: "lapsed", says: "for 15s",
+			turn: aof.Turn{Leads: true, Lapsed: true, Followers: []aof.Follower{good}}, kind: "lapsed", says: "in 15s",
 		},
 	} {
 		s := checkup.State{

@@ -203,10 +203,18 @@ func (r *Roster) Followers() (all []Follower) {
 	return all
 }
 
-// Run reads the objects of the followers again and again, until ctx ends.
-func (r *Roster) Run(ctx context.Context) {
+// Run reads the objects of the followers again and again, until ctx ends. It calls troubled after each read in which
+// a follower has reported a problem anew.
+func (r *Roster) Run(ctx context.Context, troubled func(context.Context)) {
 	for began := time.Now(); ctx.Err() == nil; {
+		before := r.known()
 		_ = r.read(ctx) // after a failure the list stays as it is, and Seen grows
+		for key, s := range r.known() {
+			if s.card.Problem != "" && s.card != before[key].card {
+				troubled(ctx)
+				break
+			}
+		}
 		least := readAsked
 		if len(r.known()) == 0 {
 			least = readEagerly

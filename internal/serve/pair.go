@@ -68,7 +68,9 @@ func (s *Server) watch(ctx context.Context, store *aof.Store) (lost bool) {
 		case role == wire.RoleLeads:
 			s.o.Logger.Info("this machine leads", "name", name, "lease", t.Lease.String())
 		case role == wire.RoleLapsed:
-			s.o.Logger.Warn("the lease has run out: appends are refused until the bucket answers")
+			s.o.Logger.Warn("the lease has run out: appends are refused until it is renewed", "error", t.Problem)
+		case t.Leader == "":
+			s.o.Logger.Info("this machine follows, and knows of no leader", "name", name)
 		case t.Leader == name:
 			s.o.Logger.Warn("this machine follows a leader with the same name: give each its own --name", "name", name)
 		default:

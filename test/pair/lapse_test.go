@@ -312,7 +312,8 @@ func TestAServerThatIgnoresConditionsIsNotUsed(t *testing.T) {
 		a.dies()
 		w.bucket.Behave(objecttest.Server{IgnoresIfMatch: true})
 		b := w.machine("b").start().follows(3 * term)
-		if e := b.told(aof.EventWaiting); len(e) != 1 || !errors.Is(e[0].Err, aof.ErrUnavailable) {
+		if e := b.told(aof.EventWaiting); len(e) != 2 || !errors.Is(e[0].Err, aof.ErrUnavailable) || // then: no leader
+			!errors.Is(e[1].Err, aof.ErrUnavailable) {
 			w.Errorf("b has said %+v", e)
 		}
 		w.bucket = objecttest.NewMemory()

@@ -63,6 +63,7 @@ type machine struct {
 	opened chan struct{}
 	store  *aof.Store
 	err    error
+	closed chan struct{} // by the Close of a machine that has died; nil before that
 
 	mu     sync.Mutex
 	events []aof.Event
@@ -154,7 +155,9 @@ func (m *machine) end() {
 		return
 	}
 	m.cancel()
-	if <-m.opened; m.store != nil {
+	if <-m.opened; m.closed != nil {
+		<-m.closed // a second Close would wait on a mutex, which stops the test's clock
+	} else if m.store != nil {
 		_ = m.store.Close() // the tests that care call Close themselves
 	}
 }
@@ -164,7 +167,11 @@ func (m *machine) dies() *machine {
 	m.line.cut.Store(true)
 	disk := m.disk.Crash(rand.New(rand.NewPCG(uint64(len(m.w.machines)), 1)), memfs.Loss{})
 	if m.returns(0) && m.store != nil {
-		go func() { _ = m.store.Close() }() // it waits for the bucket, and the test must not
+		m.closed = make(chan struct{})
+		go func() { // it waits for the bucket, and the test must not
+			defer close(m.closed)
+			_ = m.store.Close()
+		}()
 	} else {
 		m.end()
 	}

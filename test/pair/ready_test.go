@@ -162,9 +162,9 @@ func TestAMissingPackIsANamedGapAfterAFailover(t *testing.T) {
 				gone := w.keys("packs/")[0]
 				if taker == "the follower" {
 					w.delete(gone)
-					a.end()
-					b.leads(2 * looks)
-					a = a.again().start().follows(term)
+					a = a.dies()
+					b.leads(waits + 2*looks)
+					a.start().follows(term)
 				} else {
 					a.end()
 					b.leads(2 * looks).end()
@@ -184,6 +184,85 @@ func TestAMissingPackIsANamedGapAfterAFailover(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestALeaderThatStopsUploadsAMissingPackAgain(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		a, b := w.pair()
+		kit.Expect(w, "upload", a.append(aof.AckBucket, "two").store.Upload(w.Context()), nil)
+		w.delete(w.keys("packs/")...)
+		a.end()
+		b.leads(2*looks).has("one", "two")
+	})
+}
+
+func TestALeaderThatStopsRetriesItsUpload(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		a, b := w.pair()
+		a.line.cut.Store(true)
+		a.append(aof.AckDurable, "two")
+		time.AfterFunc(5*time.Second, func() { a.line.cut.Store(false) })
+		a.end()
+		b.leads(2*looks).has("one", "two")
+	})
+}
+
+func TestALeaderRepairsTheTailThatAFollowerReports(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		a := w.machine("a").start().leads(0).append(aof.AckBucket, "one", "two", "three", "four")
+		w.delete(w.keys("tail/")[1])
+		b := w.machine("b").follow()
+		pass(2 * term)
+		kit.Expect(w, "the follower's problem", b.store.Turn().Problem, nil)
+		a.dies()
+		b.takesOver(waits + 2*looks)
+		b.has("one", "two", "three", "four")
+	})
+}
+
+func TestAFollowerIsNotReadyWithoutTheRightToPut(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		a := w.machine("a").start().leads(0).append(aof.AckBucket, "one")
+		b := w.machine("b")
+		var denied atomic.Bool
+		b.line.wrap(func(_ context.Context, op objecttest.Op, _ string, do func() error) error {
+			if op == objecttest.Put && denied.Load() {
+				return object.ErrDenied
+			} else if op == objecttest.Put {
+				<-time.After(time.Second)
+			}
+			return do()
+		})
+		kit.Expect(w, "the problem during the probe", b.follow().store.Turn().Problem, aof.ErrUnavailable)
+		pass(2 * time.Minute)
+		kit.Expect(w, "the problem after the probe", b.store.Turn().Problem, nil)
+		denied.Store(true)
+		pass(time.Minute + 2*looks)
+		kit.Expect(w, "the problem without the right", b.store.Turn().Problem, object.ErrDenied)
+		a.dies()
+		if pass(2 * term); b.store.Turn().Leader != "" {
+			w.Errorf("the follower says that %s leads", b.store.Turn().Leader)
+		}
+	})
+}
+
+func TestAFormerFollowerStartsNoLogInAnEmptyBucket(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		_, b := w.pair()
+		b = b.again().over(objecttest.NewMemory()).start().follows(2 * term)
+		if told := b.told(aof.EventWaiting); len(told) != 1 || !strings.Contains(told[0].Err.Error(), "remove pair.txt") {
+			w.Fatalf("events: %+v", told)
+		}
+		kit.Expect(w, "remove", b.disk.Remove("pair.txt"), nil)
+		if b.leads(2 * looks); b.marked() != "b" {
+			w.Error("the directory is not marked again")
+		}
+	})
 }
 
 func TestALeaderWhoseManifestWasRewrittenGoesOn(t *testing.T) {
