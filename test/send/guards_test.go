@@ -58,7 +58,7 @@ func TestStreamsWithoutNamesAreRefusedBeforeTheyAreDecoded(t *testing.T) {
 func TestAResponseCoversAtMostAThousandStreams(t *testing.T) {
 	t.Parallel()
 	between(t, func(t *testing.T, _, centre *node) {
-		status, text := centre.post("/v1/sent/cursors", `{"streams":[`+strings.Repeat(`{"name":"a b"},`, 1500)+"{}]}")
+		status, text := centre.post("/v1/sent/cursors", `{"streams":[`+strings.Repeat(`{"name":"_aof.sent"},`, 1500)+"{}]}")
 		equal(t, "status and streams", []int{status, strings.Count(text, `"refused"`)}, []int{http.StatusOK, 1000})
 	})
 }
