@@ -56,9 +56,18 @@ func TestTextFromUsersAndServersCannotControlTheTerminal(t *testing.T) {
 	}
 	for _, c := range []*cli{s.cli, s.centre.c} {
 		for _, args := range [][]string{
-			{"ls"}, {"info"}, {"info", odd}, {"top"}, {"segments"}, {"journal", "dump"}, {"retention", "show"},
-			{"rm", odd, "--dry-run"}, {"forget", odd, "--dry-run"}, {"forget", odd + "?", "--dry-run"},
-			{"append", "a", odd}, {"cat", "sales", "--type", odd},
+			{"ls"},
+			{"info"},
+			{"info", odd},
+			{"top"},
+			{"segments"},
+			{"journal", "dump"},
+			{"retention", "show"},
+			{"rm", odd, "--dry-run"},
+			{"forget", odd, "--dry-run"},
+			{"forget", odd + "?", "--dry-run"},
+			{"append", "a", odd},
+			{"cat", "sales", "--type", odd},
 		} {
 			r := c.run(args...)
 			text := r.stdout + r.stderr

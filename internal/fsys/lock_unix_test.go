@@ -159,7 +159,7 @@ func TestAClosedLockIsFreeWhileAForkedChildHasItsDescriptors(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer unix.Close(duplicate)
+		defer func() { _ = unix.Close(duplicate) }()
 	}
 	if err := held.Close(); err != nil {
 		t.Fatal(err)

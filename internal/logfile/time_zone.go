@@ -51,6 +51,8 @@ var zones = map[string]float64{
 
 // otherZones are the abbreviations with several meanings, such as PST, which is also that of Manila, or whose offset
 // has changed. GET (Georgia) is left out, because in a log it is an HTTP method.
+//
+//nolint:misspell // these are abbreviations
 var otherZones = strings.Fields(`
 	ACT ACWST AET AFT ALMT AMST AMT ANAT AQTT ART AST AWDT AZOST AZOT AZST AZT BDT BNT BOT BRST BRT BST BTT CAST CCT
 	CDT CHADT CHAST CHOT CHST ChST CHUT CKT CLST CLT COT CST CT CVT CXT DAVT EASST EAST ECT EGST EGT ET FET FJST FJT
