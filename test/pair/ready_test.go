@@ -6,11 +6,14 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/fsys"
+	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/object"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
@@ -47,28 +50,49 @@ func (m *machine) refusePuts(prefixes ...string) {
 	})
 }
 
+// slowToOpen is a disk on which opening a store takes seconds.
+type slowToOpen struct{ *memfs.Mem }
+
+func (d slowToOpen) Open(name string) (fsys.File, error) {
+	if name == "journal/current" {
+		<-time.After(3 * time.Second)
+	}
+	return d.Mem.Open(name)
+}
+
 func TestTheLeaseIsRenewedUntilTheNewLeaderServes(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
-		slow := func(_ context.Context, _ objecttest.Op, _ string, do func() error) error {
-			<-time.After(400 * time.Millisecond)
-			return do()
-		}
+		var mu sync.Mutex
+		var writers []string // of the manifest, without repetitions in a row
 		var all []*machine
 		for _, name := range []string{"a", "b", "c"} {
 			m := w.machine(name)
-			m.opts.Lease = 2 * time.Second
-			m.line.wrap(slow)
+			m.opts.Lease, m.opts.FS = 2*time.Second, slowToOpen{m.disk}
+			m.line.wrap(func(_ context.Context, op objecttest.Op, key string, do func() error) error {
+				if op != objecttest.Put && key != "owner" { // each step of a failover outlasts the lease
+					<-time.After(3 * time.Second)
+				}
+				err := do()
+				if op == objecttest.Put && key == "owner" && err == nil {
+					mu.Lock()
+					defer mu.Unlock()
+					writers = slices.Compact(append(writers, name))
+				}
+				return err
+			})
 			all = append(all, m)
 		}
-		a := all[0].start().leads(time.Minute).append(aof.AckBucket, "one")
-		b, c := all[1].start(), all[2].start().follows(time.Minute)
+		a := all[0].start().leads(time.Minute).append(aof.AckBucket, "one", "two", "three")
+		b, c := all[1].start(), all[2].start().follows(2*time.Minute)
 		a.end()
-		if pass(time.Minute); b.returns(0) == c.returns(0) {
+		if pass(2 * time.Minute); b.returns(0) == c.returns(0) {
 			w.Fatalf("b leads: %t, c leads: %t", b.returns(0), c.returns(0))
 		}
-		if n := len(b.told(aof.EventRecovered)) + len(c.told(aof.EventRecovered)); n > 1 {
-			w.Errorf("the store was restored %d times", n)
+		mu.Lock()
+		defer mu.Unlock()
+		if len(writers) != 2 {
+			w.Errorf("the lease was held by %v", writers)
 		}
 	})
 }
