@@ -431,12 +431,12 @@ func TestAFollowerShowsNoRecordOfALeaderThatHasLostTheBucket(t *testing.T) {
 		view, err := aof.InspectBucket(kit.Ctx, w.bucket, nil)
 		kit.Expect(w, "inspect", err, nil)
 		defer view.Close()
-		var late string
+		var late atomic.Value // the key of the put that is held back
 		var wakes atomic.Bool
 		put := make(chan func() error, 1)
 		a.line.wrap(func(ctx context.Context, op objecttest.Op, key string, do func() error) error {
 			if op == objecttest.Put && strings.HasPrefix(key, "tail/") && !wakes.Swap(true) {
-				late = key
+				late.Store(key)
 				put <- do
 			}
 			<-ctx.Done()
@@ -445,7 +445,7 @@ func TestAFollowerShowsNoRecordOfALeaderThatHasLostTheBucket(t *testing.T) {
 		kit.Fill(w, kit.Stream(w, a.store, "s"), 1, 100)
 		pass(2 * time.Second)
 		b.line.wrap(func(_ context.Context, op objecttest.Op, key string, do func() error) error {
-			if op == objecttest.Put && key == late { // the taker has read the chain, and is about to close it
+			if op == objecttest.Put && late.Load() == key { // the taker has read the chain, and is about to close it
 				kit.Expect(w, "the late put", (<-put)(), nil)
 				_, err := view.Refresh(kit.Ctx)
 				kit.Expect(w, "refresh", err, nil)
