@@ -53,7 +53,7 @@ func exportedErrors(t *testing.T) (sentinels, types []string) {
 }
 
 func TestDocsListEveryError(t *testing.T) {
-	page, err := os.ReadFile("docs/errors.md")
+	page, err := os.ReadFile("docs/reference/errors.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestDocsListEveryError(t *testing.T) {
 		listed = append(listed, m[1])
 		for cell := range strings.SplitSeq(m[2], "|") {
 			if strings.TrimSpace(cell) == "" {
-				t.Errorf("docs/errors.md leaves something out about %s", m[1])
+				t.Errorf("docs/reference/errors.md leaves something out about %s", m[1])
 			}
 		}
 	}
@@ -74,7 +74,7 @@ func TestDocsListEveryError(t *testing.T) {
 	slices.Sort(want)
 	slices.Sort(listed)
 	if !slices.Equal(listed, want) {
-		t.Errorf("docs/errors.md lists\n%v\nerrors.go declares\n%v", listed, want)
+		t.Errorf("docs/reference/errors.md lists\n%v\nerrors.go declares\n%v", listed, want)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestErrorsAreTellableApart(t *testing.T) {
 
 // The page of events lists every kind there is, and says something in each column.
 func TestDocsListEveryEvent(t *testing.T) {
-	page, err := os.ReadFile("docs/events.md")
+	page, err := os.ReadFile("docs/reference/events.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,11 +122,11 @@ func TestDocsListEveryEvent(t *testing.T) {
 		listed = append(listed, m[1])
 		cells := strings.Split(m[2], "|")
 		if len(cells) != 3 || slices.ContainsFunc(cells, func(c string) bool { return strings.TrimSpace(c) == "" }) {
-			t.Errorf("docs/events.md leaves something out about %s", m[1])
+			t.Errorf("docs/reference/events.md leaves something out about %s", m[1])
 		}
 	}
 	if want := eventKinds(t); !slices.Equal(listed, want) {
-		t.Errorf("docs/events.md lists\n%v\ninfo.go declares\n%v", listed, want)
+		t.Errorf("docs/reference/events.md lists\n%v\ninfo.go declares\n%v", listed, want)
 	}
 }
 
@@ -184,7 +184,7 @@ func TestThePagesShowTheExamplesAsTheyAre(t *testing.T) {
 		}
 		code.WriteString(bare(string(b)) + "\n")
 	}
-	pages := []string{"docs/embedding.md", "docs/calls.md", "docs/sharing-work.md", "docs/commits.md"}
+	pages := []string{"docs/go/embedding.md", "docs/go/blocking.md", "docs/go/work-queue.md", "docs/go/commits.md"}
 	for _, page := range pages {
 		b, err := os.ReadFile(page)
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/aof2/aof/internal/mark"
 )
 
-// Errors that callers act on. Compare them with errors.Is. docs/errors.md says what to do
+// Errors that callers act on. Compare them with errors.Is. docs/reference/errors.md says what to do
 // about each.
 var (
 	// ErrWouldBlock is matched by every WouldBlockError.

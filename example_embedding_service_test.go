@@ -17,7 +17,7 @@ import (
 	"github.com/aof2/aof/test/kit"
 )
 
-// The table of statuses in docs/calls.md is what the example answers, and what Retryable says, for every sentinel of the
+// The table of statuses in docs/go/blocking.md is what the example answers, and what Retryable says, for every sentinel of the
 // package, bare and wrapped. Of something accepted nothing is to be repeated, whatever ended the wait.
 func TestThePageHasTheReplyToEveryError(t *testing.T) {
 	known := map[string]error{
@@ -36,7 +36,7 @@ func TestThePageHasTheReplyToEveryError(t *testing.T) {
 			t.Errorf("this test does not know %s", name)
 		}
 	}
-	page, err := os.ReadFile("docs/calls.md")
+	page, err := os.ReadFile("docs/go/blocking.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestThePageHasTheReplyToEveryError(t *testing.T) {
 	}
 	for name := range known {
 		if !listed[name] {
-			t.Errorf("docs/calls.md does not say what to answer to %s", name)
+			t.Errorf("docs/go/blocking.md does not say what to answer to %s", name)
 		}
 	}
 }

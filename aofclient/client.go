@@ -29,7 +29,7 @@
 // calls fail with [aof.ErrInvalid]; a client that is already using one of the stores stays with it.
 //
 // A takeover may take back records that the bucket did not have. With [Options.SoleWriter] and [aof.AckBucket], an
-// append is there once if it returns no error, also across a takeover. See docs/pair.md.
+// append is there once if it returns no error, also across a takeover. See docs/server/failover.md.
 //
 // # What differs from package aof
 //

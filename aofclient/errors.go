@@ -24,7 +24,7 @@ import (
 // the same call on the store would return, with its fields: errors.Is and errors.As find it.
 type AnswerError struct {
 	Status int    // of HTTP
-	Kind   string // one word: see "Problems" in docs/http.md. "" if it was no aof server that answered, such as a proxy
+	Kind   string // one word: see "Problems" in docs/reference/http.md. "" if it was no aof server that answered, such as a proxy
 	Detail string // what happened
 
 	err   error

@@ -71,7 +71,7 @@ when append, the server or the machine is started again. What keeps it from goin
 on stderr, and tried again. How far it is stands in .NAME.aof beside the log, or in the file
 that --state names. Without that it begins with the whole file. Event times are read as with
 --event-time, but a timestamp without a year counts if it is within the last 30 days. Where
-there is no /var/log/syslog, as on Debian 12, docs/collecting.md has a script that sends the
+there is no /var/log/syslog, as on Debian 12, docs/logs/collecting.md has a script that sends the
 systemd journal.
 
 With --json, first and last are 0 if nothing was appended, next is the stream's next

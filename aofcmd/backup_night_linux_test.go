@@ -22,7 +22,7 @@ func newNight(t *testing.T) *night {
 	t.Helper()
 	c := newCLI(t)
 	c.okPipe("one\ntwo\nthree\n", "append", "orders")
-	n := &night{cli: c, script: script(t, "backup.md", "each night"), to: t.TempDir()}
+	n := &night{cli: c, script: script(t, "storage/backup.md", "each night"), to: t.TempDir()}
 	n.secret = strings.TrimSpace(c.ok("token", "create", "web1", "--allow", "all"))
 	return n
 }

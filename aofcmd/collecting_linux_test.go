@@ -56,7 +56,7 @@ func TestTheScriptForTheJournalGoesOnBehindDamage(t *testing.T) {
 	c.harm(`"s=3"`)
 	c.must(os.WriteFile(filepath.Join(here, "journalctl"), []byte(journal), 0o700))
 	c.must(os.WriteFile(filepath.Join(here, "entries"), []byte(entriesOf(1, 5)), 0o600))
-	cmd := exec.CommandContext(t.Context(), "sh", script(t, "collecting.md", "sends the journal"), "web1")
+	cmd := exec.CommandContext(t.Context(), "sh", script(t, "logs/collecting.md", "sends the journal"), "web1")
 	cmd.Dir, cmd.Env = here, append(os.Environ(), "AOF_DIR="+c.dir, "PATH="+here+":"+filepath.Dir(program)+":"+os.Getenv("PATH"))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -69,7 +69,7 @@ func TestTheScriptForTheJournalGoesOnBehindDamage(t *testing.T) {
 // Each entry of the journal arrives once, in its order, wherever the server crashes.
 func TestTheScriptForTheJournalSendsEachEntryOnce(t *testing.T) {
 	t.Parallel()
-	c, ship, here, entries := newCLI(t), script(t, "collecting.md", "sends the journal"), t.TempDir(), ""
+	c, ship, here, entries := newCLI(t), script(t, "logs/collecting.md", "sends the journal"), t.TempDir(), ""
 	write := func(name, text string) {
 		if err := os.WriteFile(filepath.Join(here, name), []byte(text), 0o700); err != nil {
 			t.Fatal(err)

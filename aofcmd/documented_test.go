@@ -39,15 +39,12 @@ func typedWords(line string) (all []string) {
 // Each command that a page shows has the flags and the arguments that its verb takes, so that it can be copied as it stands, whole lines too.
 func TestTheCommandsOfThePagesAreUnderstood(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob("../docs/*.md")
+	pages, err := filepath.Glob("../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	tried := 0
-	for _, page := range append(pages, "../README.md") {
-		if filepath.Base(page) == "design.md" {
-			continue // it has a list of packages, of which one is called aof
-		}
+	for _, page := range append(pages, "../README.md", "../docs/runbook.md", "../docs/benchmarks.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
@@ -77,7 +74,7 @@ func TestTheCommandsOfThePagesAreUnderstood(t *testing.T) {
 // Settings that a page shows can be copied as they stand.
 func TestTheSettingsOfThePagesAreUnderstood(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"settings.md", "log-server.md"} {
+	for _, page := range []string{"reference/settings.md", "server/setup.md"} {
 		text, err := os.ReadFile(filepath.Join("..", "docs", page))
 		if err != nil {
 			t.Fatal(err)

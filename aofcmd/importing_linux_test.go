@@ -15,7 +15,7 @@ func TestOldFilesAreImportedAsThePageSays(t *testing.T) {
 	if _, err := exec.LookPath("jq"); err != nil {
 		t.Skip("the page needs jq")
 	}
-	text, err := os.ReadFile("../docs/importing.md")
+	text, err := os.ReadFile("../docs/logs/importing.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -120,7 +120,7 @@ func stoppedPair(dir, why string) error {
 		what: fmt.Sprintf("%s is the directory of one machine of a pair (%s), and no server runs there: "+
 			"another machine may lead", dir, why),
 		do: "name the machines with --server URL,URL, or start `aof serve` there with its lease. " +
-			"`aof serve --lease none` ends the pair: see docs/pair.md",
+			"`aof serve --lease none` ends the pair: see docs/server/failover.md",
 	}
 }
 

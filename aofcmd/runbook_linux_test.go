@@ -32,11 +32,11 @@ var situations = map[string][]situation{
 	"Appends fail: read-only": {
 		{"moved away", aMovedDirectory}, {"an older copy", anOlderJournal}, {"hidden records", hiddenRecords}, {"a failed sync", aFailedSync},
 	},
-	"Appends fail: full":          {{"a budget", aUsedBudget}, {"no inodes", noInodes}},
-	"Verify reports damage":       {{"with a backup", damageWithABackup}, {"without", damageWithoutABackup}, {"a deleted object", aDeletedObject}},
-	"Old records are not removed": {{"the limit is right", aRightLimit}, {"the limit is mistyped", aMistypedLimit}},
-	"Only here grows":             {{"none wait", fewAppends}, {"the bucket is not there", anUnmountedBucket}},
-	"A stream is silent":          {{"a shipper has stopped", aStoppedShipper}},
+	"Appends fail: full":            {{"a budget", aUsedBudget}, {"no inodes", noInodes}},
+	"Verify reports damage":         {{"with a backup", damageWithABackup}, {"without", damageWithoutABackup}, {"a deleted object", aDeletedObject}},
+	"Old records are not removed":   {{"the limit is right", aRightLimit}, {"the limit is mistyped", aMistypedLimit}},
+	"The upload backlog is growing": {{"none wait", fewAppends}, {"the bucket is not there", anUnmountedBucket}},
+	"A stream is silent":            {{"a shipper has stopped", aStoppedShipper}},
 	"Records are not sent": {
 		{"the server is back", aServerThatWasAway},
 		{"a mistyped URL", aMistypedServer},
@@ -52,14 +52,14 @@ var situations = map[string][]situation{
 		{"without a backup", deletedWithoutABackup},
 		{"appended", aWrongAppend},
 	},
-	"Somebody has to be forgotten":                 {{"in store, bucket and backup", peopleToForget}, {"in a store that was moved", forgettingAfterAMove}},
-	"Somebody used a copy of the store":            {{"the original goes on", aStartedCopy}},
+	"Personal data must be erased":                 {{"in store, bucket and backup", peopleToForget}, {"in a store that was moved", forgettingAfterAMove}},
+	"A copy of the store was used":                 {{"the original goes on", aStartedCopy}},
 	"The bucket is lost or has a new owner":        {{"beside the program", aNewBucketBeside}, {"with the program stopped", aNewBucketAlone}},
 	"Somebody restored, and the old store went on": {{"the restored one is kept", twoStores}},
-	"The lease has run out":                        {{"it is back", aLapsedLease}, {"it stays away", goingOnAlone}},
-	"Nobody can take over":                         {{"no follower, then a stuck one", noFollower}},
-	"Another machine has taken over":               {{"aof take", aTakeover}},
-	"A takeover took back records":                 {{"they are appended again", keptRecords}},
+	"The lease has expired":                        {{"it is back", aLapsedLease}, {"it stays away", goingOnAlone}},
+	"No follower is ready":                         {{"no follower, then a stuck one", noFollower}},
+	"A failover has happened":                      {{"aof take", aTakeover}},
+	"A failover rolled back records":               {{"they are appended again", keptRecords}},
 	"Requests end in an error":                     {{"corrupt", corruptRequests}},
 }
 
@@ -117,7 +117,7 @@ func readRunbook(t *testing.T) map[string]*runbookPart {
 	if err != nil {
 		t.Fatal(err)
 	}
-	more, err := os.ReadFile(filepath.Join("..", "docs", "bringing-back.md"))
+	more, err := os.ReadFile(filepath.Join("..", "docs", "storage/recovery.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

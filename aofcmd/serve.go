@@ -37,7 +37,7 @@ holds a log, it exits with 4: run aof restore. Without a response it starts, and
 It listens on 127.0.0.1:4637, and on the socket aof.sock in the store's directory, which only the
 owner of the directory can use. Every other request needs a token, also from this machine:
 aof token create makes one. If there are none yet, a token for everything is written to first.token
-in the directory. docs/http.md lists the routes.
+in the directory. docs/reference/http.md lists the routes.
 
 Other machines are served with a certificate only: --tls-cert and --tls-key. With --plain-http they
 are served without, where a proxy or a mesh encrypts; tokens stay necessary. With --guests, everybody on

@@ -18,7 +18,7 @@ const servePairHelp = `
 
 With --lease, appends stop while the bucket is away for longer than the lease. In return, the
 same command on two machines makes a pair: one leads, and the other follows, serves readers, and
-takes over by itself. Give both the same tokens. docs/pair.md has more.`
+takes over by itself. Give both the same tokens. docs/server/failover.md has more.`
 
 // reopenPause is the time between two attempts of a server to follow again.
 const reopenPause = time.Second

@@ -321,7 +321,7 @@ func (a *app) explainServer(err error) error {
 	switch {
 	case errors.Is(err, aofhttp.ErrOneWay):
 		f.what = a.who() + ": " + plain(err) + ", probably because a proxy in between waits for the end of each request"
-		f.do = "nothing has happened. Let the proxy pass on both directions at once, as docs/proxy.md shows for nginx, or reach the server without it"
+		f.do = "nothing has happened. Let the proxy pass on both directions at once, as docs/server/proxy.md shows for nginx, or reach the server without it"
 	case errors.As(err, &refused) && refused.Kind == "token":
 		f.what = a.who() + " lets nobody in without a token"
 		if a.secret != "" {

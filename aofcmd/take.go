@@ -50,7 +50,7 @@ func take(ctx context.Context, a *app) error {
 			do: "start `aof serve` there with the bucket and the lease of the pair" + runAgain,
 		})
 	case a.open.Options().Lease == 0:
-		return usagef("start it with --lease: see docs/pair.md", "this server has no lease, and is no machine of a pair")
+		return usagef("start it with --lease: see docs/server/failover.md", "this server has no lease, and is no machine of a pair")
 	}
 	before := a.open.Turn()
 	if wire.RoleOf(&before) != wire.RoleFollows {

@@ -37,7 +37,7 @@ aofhttp.ServeLocal. The lines of little bars are the last hour, a minute each, w
 where nobody knows: while no program had the store open, and where that is no aof serve
 and has no aofhttp.History.
 
-With --json it prints once what GET /v1/store answers (see docs/http.md).`,
+With --json it prints once what GET /v1/store answers (see docs/reference/http.md).`,
 		Example: "  aof top\n  aof top --server https://logs.example:4637\n  aof top --json | jq .findings",
 		Args:    arguments(0, 0, "no argument"),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.top(cmd.Context()) },

@@ -30,7 +30,7 @@ func commitTo(conditions string, streams ...string) string {
 }
 
 func TestTheCommitOfThePageGivesWhatThePageSays(t *testing.T) {
-	s, text := serve(t, aofhttp.Options{}), page(t, "commits.md")
+	s, text := serve(t, aofhttp.Options{}), page(t, "go/commits.md")
 	_, body, _ := strings.Cut(text, "--data-binary '")
 	body, _, _ = strings.Cut(body, "'")
 	done := decode[wire.Committed](t, s.ask("POST", commits, body).gives(201).body)

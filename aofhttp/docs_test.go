@@ -23,7 +23,7 @@ func page(t *testing.T, name string) string {
 
 // The program that the page shows is the one that runs as an example.
 func TestThePageShowsTheExampleAsItIs(t *testing.T) {
-	_, shown, _ := strings.Cut(page(t, "http.md"), "## In your own program")
+	_, shown, _ := strings.Cut(page(t, "reference/http.md"), "## In your own program")
 	_, shown, _ = strings.Cut(shown, "```go\n")
 	shown, _, found := strings.Cut(shown, "```\n")
 	example, err := os.ReadFile("example_test.go")
@@ -32,7 +32,7 @@ func TestThePageShowsTheExampleAsItIs(t *testing.T) {
 	}
 }
 
-// What a service should answer stands in docs/calls.md, and this package is such a service.
+// What a service should answer stands in docs/go/blocking.md, and this package is such a service.
 func TestErrorsHaveTheStatusThatThePageSays(t *testing.T) {
 	errs := map[string]error{
 		"ErrUnsettled": aof.ErrUnsettled, "ErrWouldBlock": aof.ErrWouldBlock, "ErrFull": aof.ErrFull, "ErrClosed": aof.ErrClosed, "ErrLocked": aof.ErrLocked,
@@ -40,7 +40,7 @@ func TestErrorsHaveTheStatusThatThePageSays(t *testing.T) {
 		"ErrMismatch": aof.ErrMismatch, "ErrDiverged": aof.ErrDiverged, "ErrTrimmed": aof.ErrTrimmed, "ErrNotFound": aof.ErrNotFound, "ErrExists": aof.ErrExists,
 		"ErrInvalid": aof.ErrInvalid, "ErrTooLarge": aof.ErrTooLarge, "ErrCorrupt": aof.ErrCorrupt, "ErrVersion": aof.ErrVersion,
 	}
-	rows := regexp.MustCompile("(?m)^\\| `(Err[A-Za-z]+)` \\| (\\d+) \\| `[A-Z_]+` \\| (yes|no) \\|").FindAllStringSubmatch(page(t, "calls.md"), -1)
+	rows := regexp.MustCompile("(?m)^\\| `(Err[A-Za-z]+)` \\| (\\d+) \\| `[A-Z_]+` \\| (yes|no) \\|").FindAllStringSubmatch(page(t, "go/blocking.md"), -1)
 	if len(rows) != len(errs) {
 		t.Errorf("the page has %d errors, and %d are known here", len(rows), len(errs))
 	}
@@ -53,12 +53,12 @@ func TestErrorsHaveTheStatusThatThePageSays(t *testing.T) {
 }
 
 func TestThePageHasEveryRouteWithItsParameters(t *testing.T) {
-	text := page(t, "http.md")
+	text := page(t, "reference/http.md")
 	routes := aofhttp.Routes()
 	for _, r := range routes {
 		line := regexp.MustCompile("(?m)^\\| `" + regexp.QuoteMeta(r.Method+" "+r.Path) + "[?`].*$").FindString(text)
 		if line == "" {
-			t.Errorf("docs/http.md has no row for %s %s", r.Method, r.Path)
+			t.Errorf("docs/reference/http.md has no row for %s %s", r.Method, r.Path)
 			continue
 		}
 		right := "none"
@@ -70,13 +70,13 @@ func TestThePageHasEveryRouteWithItsParameters(t *testing.T) {
 		}
 		for _, name := range r.Params {
 			if !regexp.MustCompile("\\b" + name + "=").MatchString(text) {
-				t.Errorf("docs/http.md does not say what %s of %s is", name, r.Path)
+				t.Errorf("docs/reference/http.md does not say what %s of %s is", name, r.Path)
 			}
 		}
 	}
 	for _, m := range regexp.MustCompile("(?m)^\\| `([A-Z]+) (/[^?`]*)").FindAllStringSubmatch(text, -1) {
 		if !slices.ContainsFunc(routes, func(r aofhttp.Route) bool { return r.Method == m[1] && r.Path == m[2] }) {
-			t.Errorf("docs/http.md has a route that does not exist: %s %s", m[1], m[2])
+			t.Errorf("docs/reference/http.md has a route that does not exist: %s %s", m[1], m[2])
 		}
 	}
 }

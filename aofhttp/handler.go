@@ -8,7 +8,7 @@
 //
 // The example has all of a program that does this.
 //
-// docs/http.md has the routes. The package hides how names of streams travel in paths, how a body becomes records, and how
+// docs/reference/http.md has the routes. The package hides how names of streams travel in paths, how a body becomes records, and how
 // memory, slow clients and the end of the server are dealt with.
 package aofhttp
 
@@ -52,7 +52,7 @@ type Options struct {
 	MaxMemory int64
 	// MaxLive limits the requests that follow a stream or wait for its next record. 0 means DefaultMaxLive. Each may need a connection: so there are
 	// fewer if the process may have few files open (`ulimit -n`), about a third of them, or little memory. Where more want to follow, those
-	// of package aofclient and of browsers take turns, and get some records late: see "Limits" in docs/http.md. Others are refused.
+	// of package aofclient and of browsers take turns, and get some records late: see "Limits" in docs/reference/http.md. Others are refused.
 	MaxLive int
 	// Command runs a command line of aof on the store, and returns the exit code: aofcmd.Command does. It refuses what Command.Caller may not
 	// do. nil runs none. Its context ends with ErrInterrupted as its cause; with a *Problem, if the caller may not do any more what it

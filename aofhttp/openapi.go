@@ -39,7 +39,7 @@ const (
 // forms are the media types in which something can be had, or sent.
 type forms []media
 
-// The forms of records. docs/http.md says how they look.
+// The forms of records. docs/reference/http.md says how they look.
 var (
 	readForms   = forms{lines, typeRecords, wire.TypeItems, "text/event-stream"}
 	appendForms = forms{anyBytes, lines, typeRecords, typeRecords + "+json", wire.TypeItems}

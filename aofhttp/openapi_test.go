@@ -160,7 +160,7 @@ func TestTheDescriptionHasEveryRoute(t *testing.T) {
 		}
 	}
 	forms := d.Paths["/v1/streams/{stream}/records"]["post"].RequestBody.Content
-	for _, kind := range regexp.MustCompile("(?m)^\\| `(application/vnd[^`]+)` \\| ").FindAllStringSubmatch(page(t, "http.md"), -1) {
+	for _, kind := range regexp.MustCompile("(?m)^\\| `(application/vnd[^`]+)` \\| ").FindAllStringSubmatch(page(t, "reference/http.md"), -1) {
 		if _, ok := forms[kind[1]]; !ok {
 			t.Errorf("that records can be appended as %s is not described", kind[1])
 		}

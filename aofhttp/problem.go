@@ -65,7 +65,7 @@ type kind struct {
 	do     string // what the client does about it
 }
 
-// kinds are tried from the top. Those of the store answer as the table in docs/calls.md says: a test compares them.
+// kinds are tried from the top. Those of the store answer as the table in docs/go/blocking.md says: a test compares them.
 var kinds = []kind{
 	{"unsettled", 500, aof.ErrUnsettled, false, "The records were accepted, and it is not known whether they are durable", "Do not send them again: read the end of the stream to see whether they are there."},
 	{"would-block", 503, aof.ErrWouldBlock, true, "There is no room yet", "Send the request again later: nothing happened."},
@@ -133,7 +133,7 @@ func problem(name, format string, args ...any) *Problem {
 	return &Problem{Title: k.title, Status: k.status, Detail: fmt.Sprintf(format, args...), Kind: k.name, Retry: k.retry}
 }
 
-// NewProblem returns a problem of one of the kinds in docs/http.md, for an Options.Allow that refuses with another answer than 401.
+// NewProblem returns a problem of one of the kinds in docs/reference/http.md, for an Options.Allow that refuses with another answer than 401.
 func NewProblem(kind, format string, args ...any) *Problem { return problem(kind, format, args...) }
 
 // limited is a problem with a limit, which it names.

@@ -86,18 +86,18 @@ func TestEveryNameReachesItsStreamThroughNginx(t *testing.T) {
 	}
 }
 
-// documentedLocation is the location block that docs/proxy.md gives for nginx.
+// documentedLocation is the location block that docs/server/proxy.md gives for nginx.
 func documentedLocation(t *testing.T) string {
 	t.Helper()
-	_, location, found := strings.Cut(page(t, "proxy.md"), "\nlocation / {")
+	_, location, found := strings.Cut(page(t, "server/proxy.md"), "\nlocation / {")
 	location, _, closed := strings.Cut(location, "\n}")
 	if !found || !closed {
-		t.Fatal("docs/proxy.md has no settings for nginx")
+		t.Fatal("docs/server/proxy.md has no settings for nginx")
 	}
 	return "location / {" + location + "\n}"
 }
 
-// What docs/proxy.md gives for nginx lets large bodies through, and a follower's records as they come.
+// What docs/server/proxy.md gives for nginx lets large bodies through, and a follower's records as they come.
 func TestTheSettingsForNginxServeAll(t *testing.T) {
 	s := serve(t, aofhttp.Options{})
 	s.nginx(documentedLocation(t))

@@ -27,7 +27,7 @@ type route struct {
 	parts []string
 }
 
-// routes are all there are. A test compares them with docs/http.md.
+// routes are all there are. A test compares them with docs/reference/http.md.
 var routes = prepared([]route{
 	{method: http.MethodGet, pattern: "/", open: true, serve: (*call).startPage},
 	{method: http.MethodGet, pattern: "/page/{file}", open: true, serve: (*call).pageFile},

@@ -3,7 +3,7 @@ package docs
 
 import "embed"
 
-// Pages has runbook.md, what to do when a service with a store in it has a problem, and events.md, what each event of a store means.
+// Pages holds the runbook and the reference of events, which the web UI displays.
 //
-//go:embed runbook.md events.md
+//go:embed runbook.md reference/events.md
 var Pages embed.FS

@@ -87,7 +87,7 @@ func get(h *aofhttp.Handler, path string) string {
 
 // No format is ever dropped: for each that was released there are stores that it wrote, which package released opens with this version.
 func TestEveryReleasedFormatIsStillOpened(t *testing.T) {
-	page, err := os.ReadFile("format.md")
+	page, err := os.ReadFile("dev/formats.md")
 	if err != nil {
 		t.Fatal(err)
 	}

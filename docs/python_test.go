@@ -22,7 +22,7 @@ func TestTheProgramsInPythonMissNoRecord(t *testing.T) {
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("needs Python 3")
 	}
-	page, err := os.ReadFile("python.md")
+	page, err := os.ReadFile("reference/python.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ func (s *State) notUploading() *wire.Finding {
 	if err == nil || errors.Is(s.Writable, aof.ErrFull) { // then it is the reason of that
 		return nil
 	}
-	f := &wire.Finding{Kind: "not-uploading", What: "The bucket cannot be used: nothing is uploaded.", Why: bucketReason(err), Runbook: "Only here grows"}
+	f := &wire.Finding{Kind: "not-uploading", What: "The bucket cannot be used: nothing is uploaded.", Why: bucketReason(err), Runbook: "The upload backlog is growing"}
 	if refusesPuts(err) {
 		f.What = "The bucket refuses what is written to it: nothing is uploaded."
 	} else if seen := s.Stats.BucketSeen; !seen.IsZero() {
@@ -26,7 +26,7 @@ func (s *State) notUploading() *wire.Finding {
 	}
 	switch advice := object.Advice(err); {
 	case errors.Is(err, aof.ErrFenced):
-		f.Kind, f.Urgent, f.Runbook = "fenced", true, "Somebody used a copy of the store"
+		f.Kind, f.Urgent, f.Runbook = "fenced", true, "A copy of the store was used"
 		f.Do = "Find out which store is to keep the bucket. If it is this one, `aof upload --adopt` takes it back."
 		if s.Backup {
 			f.What = s.isBackup() + ": nothing is uploaded."
@@ -98,7 +98,7 @@ func (s *State) unable() *wire.Finding {
 	} {
 		if one.err != nil {
 			advice := cmp.Or(object.Advice(one.err), "run `aof probe` with the URL of the bucket: it says what that answers")
-			return &wire.Finding{Kind: "bucket", What: one.what, Why: bucketReason(one.err), Do: sentence(advice) + " " + one.ends, Runbook: "Only here grows"}
+			return &wire.Finding{Kind: "bucket", What: one.what, Why: bucketReason(one.err), Do: sentence(advice) + " " + one.ends, Runbook: "The upload backlog is growing"}
 		}
 	}
 	return nil

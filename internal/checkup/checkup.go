@@ -126,7 +126,7 @@ func (s *State) alone() *wire.Finding {
 	}
 	return &wire.Finding{
 		Kind: "only-here", What: fmt.Sprintf("%d records are on this disk alone, the oldest for %s.", s.Stats.OnlyHere.Records, lasting(s.Stats.OnlyHere.Oldest)),
-		Do: "`aof upload` puts them into the bucket at once. With `upload_every` among its settings, `aof serve` does that by itself.", Runbook: "Only here grows",
+		Do: "`aof upload` puts them into the bucket at once. With `upload_every` among its settings, `aof serve` does that by itself.", Runbook: "The upload backlog is growing",
 	}
 }
 
@@ -175,7 +175,7 @@ func (s *State) backup() *wire.Finding {
 	return &wire.Finding{
 		Kind: "backup", What: s.isBackup() + ".", Why: "What the store got later is not here, and what is appended here does not get there",
 		Do:      "If it was started by mistake, stop it, and start the store. If it is to be the store from now on, `aof retention run --confirm` says so: limits by age apply then.",
-		Runbook: "Somebody used a copy of the store",
+		Runbook: "A copy of the store was used",
 	}
 }
 
@@ -197,7 +197,7 @@ func (s *State) unchecked() *wire.Finding {
 	case s.Awaited && s.Stats.UploadErr == nil && s.Now.Sub(seen) > latelyIs:
 		return &wire.Finding{
 			Kind: "unchecked", What: "The bucket has not answered yet: it is not known whether it is there.",
-			Do: "Look again in a minute. By then it has answered, or the reason is known.", Runbook: "Only here grows",
+			Do: "Look again in a minute. By then it has answered, or the reason is known.", Runbook: "The upload backlog is growing",
 		}
 	}
 	return nil

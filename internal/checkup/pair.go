@@ -38,7 +38,7 @@ func (s *State) lapsed() *wire.Finding {
 		Why: fmt.Sprintf("It was not renewed within %s, and another machine may have taken over", s.Pair.Lease()),
 		Do: "`aof probe` with the URL of the bucket says what it answers from here. " +
 			"Once it does, this machine goes on by itself, or follows.",
-		Runbook: "The lease has run out",
+		Runbook: "The lease has expired",
 	}
 	if s.Pair.Problem != "" {
 		f.Why += ": " + bucketReason(errors.New(s.Pair.Problem))
@@ -54,7 +54,7 @@ func (s *State) stale() *wire.Finding {
 		Kind: "stale", Urgent: true, What: "This machine may be out of date: it is not ready, and serves no live readers.",
 		Why:     Reason(errors.New(s.Pair.Stale)),
 		Do:      "Read from the other machine, if that is ready. This one recovers by itself once the cause is gone.",
-		Runbook: "The lease has run out",
+		Runbook: "The lease has expired",
 	}
 }
 
@@ -70,7 +70,7 @@ func (s *State) uploadInterval() *wire.Finding {
 	return &wire.Finding{
 		Kind: "upload-interval", What: "With this upload_every, a failover can roll back " + span + ".",
 		Do:      "Remove `upload_every` on both machines: the default is a second. Appends with `ack=bucket` are safe.",
-		Runbook: "The lease has run out",
+		Runbook: "The lease has expired",
 	}
 }
 
@@ -93,7 +93,7 @@ func (s *State) tokensDiffer() *wire.Finding {
 	return &wire.Finding{
 		Kind: "tokens-differ", What: f.Name + " has other tokens than this machine: a failover may lock clients out.",
 		Do:      "Copy `tokens.toml` to that machine. No restart is needed, and this message ends within a minute.",
-		Runbook: "Nobody can take over",
+		Runbook: "No follower is ready",
 	}
 }
 
@@ -106,7 +106,7 @@ func (s *State) followerKept() *wire.Finding {
 		Kind:    "follower-kept",
 		What:    fmt.Sprintf("%s holds %s that a failover rolled back.", f.Name, plural(f.Kept, "record")),
 		Do:      "`aof kept` on that machine shows them, and how to append them again.",
-		Runbook: "A takeover took back records",
+		Runbook: "A failover rolled back records",
 	}
 }
 
@@ -122,7 +122,7 @@ func (s *State) behind() *wire.Finding {
 		Why: fmt.Sprintf("Records are due there after %s", s.UploadEvery),
 		Do: "`aof upload` puts them there at once, and says how long that takes. " +
 			"The line may be too slow for the appends.",
-		Runbook: "The lease has run out",
+		Runbook: "The lease has expired",
 	}
 }
 
@@ -133,7 +133,7 @@ func (s *State) noFollower() *wire.Finding {
 	return &wire.Finding{
 		Kind: "no-follower", What: "No machine follows: if this one is lost, nobody takes over.",
 		Do:      "Start `aof serve` with the same bucket and lease on another machine. A new one is seen within a minute.",
-		Runbook: "Nobody can take over",
+		Runbook: "No follower is ready",
 	}
 }
 
@@ -159,7 +159,7 @@ func (s *State) stuck() *wire.Finding {
 	found := &wire.Finding{
 		Kind: "follower-stuck", What: name + " follows, and could not take over.", Why: why,
 		Do:      "On that machine, `aof probe` with the URL of the bucket says what it refuses, and what to allow.",
-		Runbook: "Nobody can take over",
+		Runbook: "No follower is ready",
 	}
 	if s.follows() && s.Pair.Leader == "" {
 		found.Urgent, found.What = true, found.What+" No leader is known."
@@ -189,7 +189,7 @@ func (s *State) sameName() *wire.Finding {
 		Why: "A takeover works all the same, but logs and pages cannot tell the two apart",
 		Do: "Give each its own `--name`. " +
 			"If the leader was this machine with another directory, this ends with the takeover.",
-		Runbook: "Nobody can take over",
+		Runbook: "No follower is ready",
 	}
 }
 
@@ -209,7 +209,7 @@ func (s *State) tookOver() *wire.Finding {
 	return &wire.Finding{
 		Kind: "takeover", What: fmt.Sprintf("This machine took over from %s at %s.", s.Pair.From, at.UTC().Format(minute)),
 		Why: why, Do: do + " This message ends after ten minutes.",
-		Runbook: "Another machine has taken over",
+		Runbook: "A failover has happened",
 	}
 }
 
@@ -226,7 +226,7 @@ func (s *State) kept() *wire.Finding {
 		Why: "The bucket did not have them when the other machine took over",
 		Do: "`aof kept` on this machine shows them, and how to append them again. " +
 			"This message ends when they are deleted.",
-		Runbook: "A takeover took back records",
+		Runbook: "A failover rolled back records",
 	}
 	if records == 0 {
 		f.What = "A takeover took back deletions, trims or limits that only this machine knew of."

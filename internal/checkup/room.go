@@ -35,7 +35,7 @@ func (s *State) full() *wire.Finding {
 	case s.lacksInodes(full):
 		f.What = fail + ": the disk has no inodes left for new files."
 	case full.UploadErr != nil:
-		f.What, f.Why, f.Runbook = fail+": there is no room for what the bucket has not got yet.", bucketReason(full.UploadErr), "Only here grows"
+		f.What, f.Why, f.Runbook = fail+": there is no room for what the bucket has not got yet.", bucketReason(full.UploadErr), "The upload backlog is growing"
 		f.Do = "Make the bucket work again. Appends then go on by themselves. Until it does, trimming streams makes room." + s.largest()
 	case full.Backlog > 0:
 		f.What = fail + ": too much waits to be compressed, and that does not go on."

@@ -58,18 +58,18 @@ func Names() (names []string) {
 // all compresses the files when somebody opens the page for the first time.
 var all = sync.OnceValue(func() map[string]File {
 	found := map[string]File{}
-	own, err := fs.Sub(files, "files")
-	if err != nil {
-		panic(err) // the name is a constant
-	}
-	for _, from := range []fs.FS{own, docs.Pages} {
-		names, _ := fs.Glob(from, "*")
-		for _, name := range names {
-			data, err := fs.ReadFile(from, name)
-			if err != nil {
-				panic(err) // it is in the program
+	for _, from := range []fs.FS{files, docs.Pages} {
+		err := fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.IsDir() {
+				return err
 			}
-			found[name] = packed(name, data)
+			// A file's URL has no folder, so that it stays the same when the manual is rearranged.
+			data, err := fs.ReadFile(from, name)
+			found[entry.Name()] = packed(name, data)
+			return err
+		})
+		if err != nil {
+			panic(err) // the files are embedded in the program
 		}
 	}
 	return found

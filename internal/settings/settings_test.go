@@ -222,14 +222,14 @@ func TestErrorsOfOptionsSpeakOfSettings(t *testing.T) {
 }
 
 func TestTheDocumentHasEverySetting(t *testing.T) {
-	doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "settings.md"))
+	doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference/settings.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range All {
 		line := "| `" + s.Key + "` | `" + s.Variable() + "` | `--" + s.Flag() + "` | " + s.Help + " |\n"
 		if !strings.Contains(string(doc), line) {
-			t.Errorf("docs/settings.md has no line %s", line)
+			t.Errorf("docs/reference/settings.md has no line %s", line)
 		}
 	}
 }

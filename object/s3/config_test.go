@@ -75,7 +75,7 @@ func TestURLsThatAreRefused(t *testing.T) {
 
 func TestEverySettingIsExplained(t *testing.T) {
 	if got := strings.Join(s3.Settings(), " "); got != "endpoint idle-timeout path-style profile region sse sse-kms-key-id" {
-		t.Errorf("settings %s: docs/objects.md has a table of them", got)
+		t.Errorf("settings %s: docs/storage/providers.md has a table of them", got)
 	}
 }
 

@@ -1,4 +1,4 @@
-# Alerts for programs that publish their store with package aofprom; docs/watching.md tells how to use them.
+# Alerts for programs that publish their store with package aofprom; docs/operations/monitoring.md tells how to use them.
 # `make alerts` runs them on stores to which it does what each alert is about. Wake somebody for severity "page"; the
 # others can wait until morning.
 groups:
@@ -96,7 +96,7 @@ groups:
           severity: ticket
         annotations:
           summary: "{{ $labels.instance }} cannot upload packs to its bucket"
-          runbook: docs/runbook.md#only-here-grows
+          runbook: docs/runbook.md#the-upload-backlog-is-growing
 
       - alert: AofOnlyHere
         # Without a bucket everything is only here, and there is no aof_upload_blocked.
@@ -106,7 +106,7 @@ groups:
           severity: ticket
         annotations:
           summary: "Records of {{ $labels.instance }} have had no copy in the bucket for {{ $value | humanizeDuration }}"
-          runbook: docs/runbook.md#only-here-grows
+          runbook: docs/runbook.md#the-upload-backlog-is-growing
 
       - alert: AofRetentionHeld
         expr: aof_retention_held == 1
@@ -155,7 +155,7 @@ groups:
           severity: page
         annotations:
           summary: "{{ $labels.instance }} refuses appends, because its bucket has not renewed its lease"
-          runbook: docs/runbook.md#the-lease-has-run-out
+          runbook: docs/runbook.md#the-lease-has-expired
 
       - alert: AofBucketBehind
         expr: aof_finding{kind="behind"} == 1
@@ -164,7 +164,7 @@ groups:
           severity: ticket
         annotations:
           summary: "The bucket of {{ $labels.instance }} is behind: a takeover would take back more than usual"
-          runbook: docs/runbook.md#the-lease-has-run-out
+          runbook: docs/runbook.md#the-lease-has-expired
 
       - alert: AofNoFollower
         expr: aof_finding{kind="no-follower"} == 1
@@ -173,7 +173,7 @@ groups:
           severity: ticket
         annotations:
           summary: "No machine follows {{ $labels.instance }}: if it is lost, nobody takes over"
-          runbook: docs/runbook.md#nobody-can-take-over
+          runbook: docs/runbook.md#no-follower-is-ready
 
       - alert: AofFollowerStuck
         expr: aof_finding{kind="follower-stuck"} == 1
@@ -182,7 +182,7 @@ groups:
           severity: ticket
         annotations:
           summary: "The page of {{ $labels.instance }} says why the follower could not take over"
-          runbook: docs/runbook.md#nobody-can-take-over
+          runbook: docs/runbook.md#no-follower-is-ready
 
       - alert: AofTakeover
         expr: aof_finding{kind="takeover"} == 1
@@ -190,7 +190,7 @@ groups:
           severity: ticket
         annotations:
           summary: "{{ $labels.instance }} has taken over from the other machine of its pair"
-          runbook: docs/runbook.md#another-machine-has-taken-over
+          runbook: docs/runbook.md#a-failover-has-happened
 
       - alert: AofKept
         expr: aof_finding{kind="kept"} == 1
@@ -198,4 +198,4 @@ groups:
           severity: ticket
         annotations:
           summary: "A takeover took back records, which {{ $labels.instance }} has kept"
-          runbook: docs/runbook.md#a-takeover-took-back-records
+          runbook: docs/runbook.md#a-failover-rolled-back-records

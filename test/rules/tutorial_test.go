@@ -38,7 +38,7 @@ func TestTheTutorialIsTrue(t *testing.T) {
 	sh := &shell{dir: dir, notes: t.TempDir()}
 	var printed string
 	seen := map[string]int{}
-	pages := r.read(t, "docs/tutorial.md") + r.read(t, "docs/tutorial-bucket.md")
+	pages := r.read(t, "docs/getting-started/tutorial.md") + r.read(t, "docs/getting-started/bucket-and-failover.md")
 	for _, m := range fenced.FindAllStringSubmatch(pages, -1) {
 		name, language, text := m[1], m[2], m[3]
 		seen[language]++

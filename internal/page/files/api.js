@@ -2,7 +2,7 @@
 
 import {clock, now} from './words.js';
 
-/** What the server answered when it did not do what was asked for. Its fields are those of docs/http.md. */
+/** What the server answered when it did not do what was asked for. Its fields are those of docs/reference/http.md. */
 export class Problem extends Error {
   constructor(fields, status) {
     super(fields.detail || fields.title || `The server answered with status ${status}.`);
@@ -93,7 +93,7 @@ export async function work(path, body, progress, signal) {
   }
 }
 
-/** The name of a stream in a path. Some names do not travel as they are: see docs/http.md. */
+/** The name of a stream in a path. Some names do not travel as they are: see docs/reference/http.md. */
 export function pathName(name) {
   if (name !== '.' && name !== '..' && !name.startsWith('~') && !/[/\\%\u0000-\u001f\u007f-\u009f]/.test(name)) return encodeURIComponent(name);
   const bytes = String.fromCharCode(...new TextEncoder().encode(name));

@@ -43,7 +43,7 @@ function blocks(lines) {
   };
   while (i < lines.length) {
     const line = lines[i], item = /^( *)(-|\d+\.) /.exec(line);
-    if (!line.trim()) i++;
+    if (!line.trim() || line.startsWith('<a id=')) i++; // An anchor keeps links to an earlier heading working.
     else if (line.trim().startsWith('```')) {
       i++;
       const code = take((l) => !l.trim().startsWith('```')).join('\n');
