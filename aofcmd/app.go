@@ -107,49 +107,33 @@ func (a *app) execute(ctx context.Context, args []string) int {
 	return exitDone
 }
 
-const rootLong = `aof works with append-only logs. A store is one directory with any number of named
-streams; a stream is a sequence of records numbered 1, 2, 3 and so on. Every record that
-was reported as appended is still there after a crash.
+const rootLong = `aof stores durable, append-only logs. A store is a directory with any number of named
+streams, and a stream is a sequence of records numbered from 1. An acknowledged record
+survives a crash.
 
-The store is the directory given by --dir, or by AOF_DIR, or ./aof-data. Its settings
-come from flags, AOF_ variables and a file; aof config shows them. One of them, cold, is
-the bucket to which packs of older records are uploaded.
+Select the store with --dir or AOF_DIR (default ./aof-data), or a remote one with --server or
+AOF_SERVER (URL,URL for a failover pair). aof config shows the settings.
 
-With --server URL, or AOF_SERVER, the store is the one that an aof serve on another machine
-has open. The secret of a token for it is in AOF_TOKEN, or in the file that --token-file names.
-For a pair, name both machines: --server URL,URL.
+These commands lock the store, or go through the server if one is running: append, commit,
+cat, seal, upload, hydrate, evict, trim, retention run, retention set, rm, forget, repair,
+kept append and serve. The others, cat --read-only and cat -f take no lock.
 
-With --bucket URL, the verbs cat, ls, info, segments and verify read the records that a
-store has uploaded there, on any machine and while the store goes on. They need no
-directory, and only the right to read the bucket.
-
-These verbs need the store for themselves: append, commit, cat, seal, upload, hydrate,
-evict, trim, retention run, retention set, rm, forget, mend, kept append and serve. While
-aof serve has it open, all but serve work as well, through the server. The verbs ls, info,
-segments, verify, backup, journal, retention show, retention plan, cat --read-only and cat -f
-only look, and so does send. They take no lock, so they work alongside a running program and on a read-only
-disk, and show the state at the moment they start. So does cat where the program that has the
-store open runs no verbs.
-
-Results go to stdout. Notes and errors, with advice on what to do, go to stderr. With
---json, a verb prints its report as one JSON object on one line; its help shows which. If
-the report of a change cannot be written, it goes to stderr, and the exit code is 0 all the
-same: the change is made, and must not be made again.
+Results go to stdout, and notes and errors to stderr. With --json, a command prints its report
+as one JSON object on one line. If the report of a completed change cannot be written, it goes
+to stderr and the exit code is still 0.
 
 Exit codes:
-    0  done
+    0  success
     1  damage found, or a check failed
-    2  wrong usage, or input over a limit
+    2  invalid usage, or input over a limit
     3  no such store, stream, record or file
     4  locked by another program, written by a newer version, read-only, or unavailable
     5  I/O error, or the disk is full
-  130  ended by Ctrl-C (143: by SIGTERM), after reporting how far it got`
+  130  interrupted by Ctrl-C (143 for SIGTERM), after reporting its progress`
 
 const rootExample = `  printf 'one\ntwo\n' | aof append orders
-  aof cat orders
   aof cat orders --last 10 -f
-  aof bench
-  aof demo`
+  aof help serve`
 
 func (a *app) rootCommand() *cobra.Command {
 	root := &cobra.Command{
@@ -188,7 +172,7 @@ func (a *app) rootCommand() *cobra.Command {
 		a.lsCommand(), a.infoCommand(), a.topCommand(), a.segmentsCommand(), a.verifyCommand(), a.journalCommand(),
 		a.sealCommand(), a.trimCommand(), a.retentionCommand(), a.rmCommand(), a.forgetCommand(),
 		a.uploadCommand(), a.hydrateCommand(), a.evictCommand(), a.backupCommand(), a.mendCommand(), a.restoreCommand(), a.probeCommand(),
-		a.serveCommand(), takeCommand(a), keptCommand(a), sendCommand(a), a.tokenCommand(),
+		a.serveCommand(), statusCommand(a), takeCommand(a), keptCommand(a), sendCommand(a), a.tokenCommand(),
 		a.configCommand(), a.versionCommand(), a.completionCommand(), a.manCommand(),
 		a.benchCommand(), a.demoCommand(), a.demoWriterCommand(),
 	)

@@ -18,19 +18,17 @@ func (a *app) help(cmd *cobra.Command, _ []string) {
 	w := cmd.OutOrStdout()
 	use := cmd.UseLine()
 	if cmd.HasSubCommands() {
-		use = cmd.Name() + " VERB [ARGUMENTS] [flags]"
+		use = cmd.Name() + " COMMAND [ARGUMENTS] [flags]"
 	}
 	fmt.Fprintf(w, "%s\n\nUsage:\n  %s\n", cmd.Short, use)
+	for _, old := range cmd.Aliases {
+		fmt.Fprintf(w, "  (the former name, aof %s, also works)\n", old)
+	}
 	if cmd.Example != "" {
 		fmt.Fprintf(w, "\nExamples:\n%s\n", cmd.Example)
 	}
 	if cmd.HasSubCommands() {
-		rows := []string{}
-		for _, verb := range visible(cmd) {
-			rows = append(rows, "  "+verb.Name()+"\t"+verb.Short)
-		}
-		fmt.Fprintln(w, "\nVerbs:")
-		table(w, rows...)
+		helpCommands(w, cmd)
 	}
 	own, shared := ownFlags(cmd)
 	fmt.Fprintf(w, "\nFlags:\n%s", own.FlagUsages())
@@ -45,6 +43,39 @@ func (a *app) help(cmd *cobra.Command, _ []string) {
 	helpSettings(w, shared)
 }
 
+// commandGroups arranges the commands in the root help. Every visible command is in one group.
+var commandGroups = []struct{ title, names string }{
+	{"Records", "append cat commit ls send"},
+	{"Server and status", "serve token status top info"},
+	{"Failover", "promote kept"},
+	{"Backup and recovery", "backup restore verify repair"},
+	{"Deletion", "retention trim rm forget"},
+	{"Bucket", "probe upload hydrate evict"},
+	{"Diagnostics", "bench journal segments seal"},
+	{"Other", "config demo completion man version help"},
+}
+
+func helpCommands(w io.Writer, root *cobra.Command) {
+	all := visible(root)
+	for _, group := range commandGroups {
+		fmt.Fprintf(w, "\n%s:\n", group.title)
+		for name := range strings.FieldsSeq(group.names) {
+			if i := slices.IndexFunc(all, func(c *cobra.Command) bool { return c.Name() == name }); i >= 0 {
+				fmt.Fprintf(w, "  %-11s %s\n", name, all[i].Short)
+			}
+		}
+	}
+}
+
+// usualSettings are the settings that a command is normally used with. Its help lists them among its own flags.
+var usualSettings = map[string]string{
+	"serve":  "config cold hot-budget warm-budget local-age retention-age retention-bytes must-exist",
+	"upload": "config cold", "hydrate": "config cold", "evict": "config cold", "forget": "config cold",
+	"repair": "config cold", "verify": "config cold", "backup": "config cold", "cat": "cold",
+	"retention": "config retention-age retention-bytes retention-records",
+	"bench":     "hot-file-size",
+}
+
 // fewSettings is how many settings are listed with a verb.
 const fewSettings = 4
 
@@ -56,18 +87,19 @@ func helpSettings(w io.Writer, shared *pflag.FlagSet) {
 	case n <= fewSettings:
 		fmt.Fprintf(w, "\nSettings of the store:\n%s", shared.FlagUsages())
 	default:
-		fmt.Fprintf(w, "\n%d flags for the settings of the store work here too, such as --config and --hot-budget: `aof config --help` lists them.\n", n)
+		fmt.Fprintf(w, "\nThis command accepts %d more store settings as flags. `aof config --help` lists them.\n", n)
 	}
 }
 
-// ownFlags are the flags of a verb, without and with those for the settings of every store. For aof config these are its own, and for aof bench the one
-// that its example has.
+// ownFlags are the flags of a verb, without and with those for the settings of every store. For aof config these are its own,
+// and for the others those in usualSettings.
 func ownFlags(cmd *cobra.Command) (own, shared *pflag.FlagSet) {
 	cmd.InitDefaultHelpFlag()
 	own, shared = pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	cmd.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
 		setting, is := f.Value.(*settings.Flag)
-		if cmd.Name() != "config" && (f.Name == "config" || is && !setting.Setting.OfServer) && !(cmd.Name() == "bench" && f.Name == "hot-file-size") {
+		usual := cmd.Name() == "config" || slices.Contains(strings.Fields(usualSettings[cmd.Name()]), f.Name)
+		if !usual && (f.Name == "config" || is && !setting.Setting.OfServer) {
 			shared.AddFlag(f)
 			return
 		}

@@ -50,13 +50,18 @@ func (a *app) man(ctx context.Context, root *cobra.Command, dir string) error {
 		if ctx.Err() != nil {
 			return &stoppedError{far: plural(len(report.Pages), "page") + " written", do: "run the same command again", err: ctx.Err()}
 		}
-		page := manName(cmd) + ".1"
 		var b bytes.Buffer
 		manPage(&b, cmd)
-		if err := os.WriteFile(filepath.Join(dir, page), b.Bytes(), 0o644); err != nil {
-			return fmt.Errorf("write a manual page: %w", err)
+		pages := []string{manName(cmd) + ".1"}
+		for _, old := range cmd.Aliases {
+			pages = append(pages, "aof-"+old+".1")
 		}
-		report.Pages = append(report.Pages, page)
+		for _, page := range pages {
+			if err := os.WriteFile(filepath.Join(dir, page), b.Bytes(), 0o644); err != nil {
+				return fmt.Errorf("write a manual page: %w", err)
+			}
+		}
+		report.Pages = append(report.Pages, pages...)
 	}
 	return a.report(report, func(w io.Writer) {
 		fmt.Fprintf(w, "%s in %s\n", plural(len(report.Pages), "page"), dir)
@@ -85,13 +90,13 @@ func manPage(w io.Writer, cmd *cobra.Command) {
 	section(w, "SYNOPSIS")
 	use := cmd.UseLine()
 	if cmd.HasSubCommands() {
-		use = cmd.Name() + " VERB [ARGUMENTS] [flags]"
+		use = cmd.Name() + " COMMAND [ARGUMENTS] [flags]"
 	}
 	fmt.Fprintln(w, troff(use))
 	section(w, "DESCRIPTION")
 	manText(w, cmd.Long)
 	if cmd.HasSubCommands() {
-		section(w, "VERBS")
+		section(w, "COMMANDS")
 		for _, verb := range visible(cmd) {
 			item(w, manName(verb)+"(1)", verb.Short)
 		}

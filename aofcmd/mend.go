@@ -54,16 +54,17 @@ func (a *app) mendCommand() *cobra.Command {
 	giveUp, dry, yes, most := false, false, false, number{}
 	tier := oneOf{value: "local", choices: []string{"local", "all"}}
 	cmd := &cobra.Command{
-		Use:     "mend [BACKUP]",
+		Use:     "repair [BACKUP]",
+		Aliases: []string{"mend"},
 		Short:   "Repair damaged files from a backup, or give up what nobody has",
 		Long:    mendHelp,
-		Example: "  aof mend\n  aof mend /mnt/backup/2026-05-31\n  aof mend --give-up",
+		Example: "  aof repair\n  aof repair /mnt/backup/2026-05-31\n  aof repair --give-up",
 		Args:    arguments(0, 1, "[BACKUP]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, o := cmd.Context(), aof.VerifyOptions{Cold: tier.value == "all"}
 			if len(args) > 0 && a.open == nil { // another program may do it, which has another working directory
 				backup := absolutePath(args[0])
-				if at := slices.Index(a.args, args[0]); at >= 0 {
+				if at := 1 + slices.Index(a.args[1:], args[0]); at > 0 { // the first is the command's name
 					a.args = slices.Replace(slices.Clone(a.args), at, at+1, backup)
 				}
 				args = []string{backup}

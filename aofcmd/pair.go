@@ -75,7 +75,7 @@ func admitPair(a *app, cmd *cobra.Command) error {
 	_, usesStore := awayRules[cmd.Name()]
 	looks := slices.Contains([]string{"ls", "info", "cat"}, cmd.Name())
 	switch file := cmd.Flags().Lookup("file"); {
-	case !usesStore || cmd.Name() == "take" || file != nil && file.Changed:
+	case !usesStore || cmd.Name() == "promote" || file != nil && file.Changed:
 		return nil
 	case follows(a) && !looks:
 		return notHere(a.open.Turn())

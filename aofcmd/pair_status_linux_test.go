@@ -40,7 +40,8 @@ func TestTheLeaderShowsItsRoleOtherTokensAndALongUploadInterval(t *testing.T) {
 	}
 	one := start("one")
 	one.becomes(wire.RoleLeads)
-	start("two").becomes(wire.RoleFollows)
+	two := start("two")
+	two.becomes(wire.RoleFollows)
 	tick := time.NewTicker(200 * time.Millisecond) // nothing tells another process
 	defer tick.Stop()
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); <-tick.C {
@@ -48,8 +49,13 @@ func TestTheLeaderShowsItsRoleOtherTokensAndALongUploadInterval(t *testing.T) {
 			break
 		}
 	}
-	for _, command := range []string{"info", "top"} {
+	for _, command := range []string{"info", "top", "status"} {
 		one.c.wantText(one.c.ok(command), "this is one, the leader", "two has other tokens", "of the last 5m")
+	}
+	both := one.away()
+	both.server = two.URL + "," + one.URL
+	if r := both.run("status"); r.code != exitDone || !strings.Contains(r.stdout, "this is one, the leader") {
+		t.Errorf("the status of the pair: %+v", r)
 	}
 }
 

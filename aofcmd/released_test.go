@@ -142,9 +142,11 @@ func (f facts) closest(subject, line string) string {
 func (f facts) verbs(cmd *cobra.Command) {
 	if cmd.Name() != "demo-writer" {
 		cmd.InitDefaultHelpFlag()
-		subject := "Flags of " + cmd.CommandPath()
-		cmd.Flags().VisitAll(func(flag *pflag.Flag) { f.flag(subject, flag) })
-		cmd.InheritedFlags().VisitAll(func(flag *pflag.Flag) { f.flag(subject, flag) })
+		for _, name := range append([]string{cmd.Name()}, cmd.Aliases...) {
+			subject := "Flags of " + strings.TrimSuffix(cmd.CommandPath(), cmd.Name()) + name
+			cmd.Flags().VisitAll(func(flag *pflag.Flag) { f.flag(subject, flag) })
+			cmd.InheritedFlags().VisitAll(func(flag *pflag.Flag) { f.flag(subject, flag) })
+		}
 	}
 	for _, below := range cmd.Commands() {
 		f.verbs(below)

@@ -38,8 +38,8 @@ func TestAChangeIsNoFailureBecauseItsReportCannotBeWritten(t *testing.T) {
 	bucket := fileURL(t.TempDir())
 	tried := []string{
 		"help", "ls", "info", "segments", "verify", "journal", "cat", "probe", "config", "version", "completion", "man", "bench", "demo", "demo-writer", "serve", "top",
-		"send",         // repeating it doubles nothing
-		"take", "kept", // they need a pair, and repeating them changes nothing
+		"status", "send", // repeating it doubles nothing
+		"promote", "kept", // they need a pair, and repeating them changes nothing
 	}
 	for _, row := range []struct{ args, report string }{
 		{"append orders", "orders: 1 record is durable, seq 11"},
@@ -52,7 +52,7 @@ func TestAChangeIsNoFailureBecauseItsReportCannotBeWritten(t *testing.T) {
 		{"evict orders --cold " + bucket, "evict"},
 		{"hydrate orders --cold " + bucket, "hydrate"},
 		{"backup " + t.TempDir(), "backed up into"},
-		{"mend --give-up", "no record is known to be missing"},
+		{"repair --give-up", "no record is known to be missing"},
 		{"forget orders --before 3 --cold " + bucket, "orders"},
 		{"token create reader --allow read:orders", "aof_"},
 		{"token revoke reader", "revoked reader"},

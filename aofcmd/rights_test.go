@@ -41,7 +41,7 @@ func TestTheTableOfRights(t *testing.T) {
 		"verify NAME": aofhttp.Admin, "journal check": aofhttp.Admin, "seal": aofhttp.Admin, "upload": aofhttp.Admin, "hydrate NAME": aofhttp.Admin,
 		"evict NAME": aofhttp.Admin, "forget NAME": aofhttp.Admin, "mend --give-up": aofhttp.Admin, "backup -": aofhttp.Admin,
 		"retention show": aofhttp.Admin, "retention plan": aofhttp.Admin, "retention run": aofhttp.Admin,
-		"take": aofhttp.Admin,
+		"take": aofhttp.Admin, "promote": aofhttp.Admin, "repair --give-up": aofhttp.Admin,
 	}
 	for verb := range awayRules {
 		if verb == "commit" { // it never runs as a command, and has the rights of its route

@@ -45,13 +45,13 @@ var awayRules = map[string]awayRule{
 	"segments":  {needs: ofStore(aofhttp.Watch)},
 	"verify":    {needs: ofStore(aofhttp.Admin)},
 	"journal":   {needs: ofStore(aofhttp.Admin)},
-	"take":      {needs: ofStore(aofhttp.Admin)},
+	"promote":   {needs: ofStore(aofhttp.Admin)},
 	"seal":      {needs: ofStore(aofhttp.Admin)},
 	"forget":    {needs: ofStore(aofhttp.Admin)},
 	"upload":    {needs: ofStore(aofhttp.Admin)},
 	"hydrate":   {needs: ofStore(aofhttp.Admin)},
 	"evict":     {needs: ofStore(aofhttp.Admin)},
-	"mend":      {needs: ofMend},
+	"repair":    {needs: ofMend},
 	"backup":    {needs: ofBackup},
 }
 
@@ -101,13 +101,17 @@ func ofBackup(args []string) (aofhttp.Right, string, error) {
 var needsNoStore = []string{"aof", "send", "help", "version", "completion", "man", "probe", "bench", "demo", "demo-writer", cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd}
 
 // asksItself are the verbs that ask a server by themselves, instead of running there.
-var asksItself = []string{"kept", "top"}
+var asksItself = []string{"kept", "top", "status"}
 
 // admit is called before every verb. It finds out whether the store is on another machine, and refuses what does not work there, or what
 // somebody on another machine may not do here.
 func (a *app) admit(cmd *cobra.Command, args []string) error {
 	if err := a.settleTimes(cmd.Flags()); err != nil {
 		return err
+	}
+	if len(cmd.Aliases) > 0 { // released servers know the command only by its older name
+		_, rest, _ := cmd.Root().Find(a.args) // which has found cmd
+		a.args = append([]string{cmd.Aliases[0]}, rest...)
 	}
 	if cmd.Flags().Changed("bucket") {
 		return admitBucket(a, cmd)

@@ -14,8 +14,9 @@ import (
 
 func takeCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "take",
-		Short: "Make the server that follows take over at once",
+		Use:     "promote",
+		Aliases: []string{"take"},
+		Short:   "Make the server that follows take over at once",
 		Long: `Make the aof serve that follows take over now, instead of when the lease has run out. It is
 for somebody who knows that the leader is gone. While the bucket shows signs of life of the
 leader, it refuses with exit code 4. To hand over from a leader that lives, stop that one.
@@ -25,7 +26,7 @@ the right admin. Records that the bucket did not have stay on the disk of the fo
 
 With --json, from is absent if the machine has led before:
   {"leader":"logs-2","from":"logs-1"}`,
-		Example: "  aof take\n  aof take --server https://logs-2.example:4637",
+		Example: "  aof promote\n  aof promote --server https://logs-2.example:4637",
 		Args:    arguments(0, 0, "no argument"),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return take(cmd.Context(), a) },
 	}

@@ -123,16 +123,26 @@ func (o *onlooker) look(ctx context.Context, s *sight) error {
 	return o.ask(ctx, fmt.Sprintf("/v1/streams?sort=rate&limit=%d", topShows), &s.streams)
 }
 
-func (a *app) top(ctx context.Context) error {
+// firstLook finds the server and reads its state once. The caller closes the idle connections of o.
+func firstLook(ctx context.Context, a *app) (o *onlooker, s *sight, err error) {
 	if err := findLeader(ctx, a); err != nil {
+		return nil, nil, err
+	}
+	o = a.newOnlooker()
+	s = &sight{where: o.where}
+	if err := o.look(ctx, s); err != nil {
+		o.client.CloseIdleConnections()
+		return nil, nil, a.explainTop(ctx, err)
+	}
+	return o, s, nil
+}
+
+func (a *app) top(ctx context.Context) error {
+	o, s, err := firstLook(ctx, a)
+	if err != nil {
 		return err
 	}
-	o := a.newOnlooker()
 	defer o.client.CloseIdleConnections()
-	s := &sight{where: o.where}
-	if err := o.look(ctx, s); err != nil {
-		return a.explainTop(ctx, err)
-	}
 	file, isFile := a.out.(*os.File)
 	if a.json || !isFile || !term.IsTerminal(int(file.Fd())) {
 		return a.report(&s.now, s.draw)
@@ -165,6 +175,9 @@ func (a *app) top(ctx context.Context) error {
 	}
 }
 
+// errNotServed means that no program answers on the socket in the store's directory.
+var errNotServed = errors.New("the store is not served")
+
 // explainTop says why there is nothing to watch.
 func (a *app) explainTop(ctx context.Context, err error) error {
 	var refused *aofhttp.Problem
@@ -176,7 +189,10 @@ func (a *app) explainTop(ctx context.Context, err error) error {
 	case a.server != nil:
 		return a.explainServer(err)
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED):
-		return &failure{code: exitUnavailable, err: err, what: "no program serves the store in " + a.dir, do: "`aof info` shows how it is; `aof serve` serves it"}
+		return &failure{
+			code: exitUnavailable, err: errNotServed, what: "no program is serving the store in " + a.dir,
+			do: "health checks need a running server. Start one with `aof serve`, or check the files with `aof verify`",
+		}
 	}
 	return err
 }

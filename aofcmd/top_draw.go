@@ -82,6 +82,9 @@ func (s *sight) draw(w io.Writer) {
 		fmt.Fprint(w, "All is well.\n")
 	}
 	for _, f := range n.Findings {
+		if f.Urgent {
+			f.What = "URGENT: " + f.What
+		}
 		s.say(w, "", f.What)
 		s.say(w, "  ", f.Why)
 		s.say(w, "  ", f.Do)

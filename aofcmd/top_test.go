@@ -12,7 +12,7 @@ import (
 func TestTopShowsAStoreThatIsServed(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
-	if r := c.run("top"); r.code != exitUnavailable || !strings.Contains(r.stderr, "no program serves the store") {
+	if r := c.run("top"); r.code != exitUnavailable || !strings.Contains(r.stderr, "no program is serving the store") {
 		t.Errorf("without a server: %+v", r)
 	}
 	s := c.serve()

@@ -21,7 +21,7 @@ import (
 func TestTheHelpNamesWhoNeedsTheStoreAlone(t *testing.T) {
 	t.Parallel()
 	root := (&app{err: io.Discard}).rootCommand()
-	_, after, _ := strings.Cut(rootLong, "need the store for themselves: ")
+	_, after, _ := strings.Cut(rootLong, "if one is running: ")
 	needs, _, found := strings.Cut(after, ".")
 	if !found {
 		t.Fatalf("the sentence was not understood: %s", after)
@@ -90,8 +90,8 @@ func TestTheHelpListsTheExitCodes(t *testing.T) {
 	t.Parallel()
 	help := newCLI(t).ok("--help")
 	for code, meaning := range map[int]string{
-		exitDone: "done", exitDamage: "damage found", exitUsage: "wrong usage", exitNotFound: "no such store",
-		exitUnavailable: "locked", exitIO: "I/O error", exitSignal + 2: "ended by Ctrl-C",
+		exitDone: "success", exitDamage: "damage found", exitUsage: "invalid usage", exitNotFound: "no such store",
+		exitUnavailable: "locked", exitIO: "I/O error", exitSignal + 2: "interrupted by Ctrl-C",
 	} {
 		if line := fmt.Sprintf("\n%5d  %s", code, meaning); !strings.Contains(help, line) {
 			t.Errorf("no line %q in:\n%s", line, help)
