@@ -21,11 +21,11 @@ import (
 
 // BackupOptions configure a backup. The zero value suits most cases.
 type BackupOptions struct {
-	// All also fetches the packs that are only in the bucket. Without All, BackupReport counts these packs, and the backup
-	// is complete only while the original's bucket keeps their objects. The next merge, trim or deletion can erase them.
-	// To undo a mistake, a backup needs All.
+	// All also fetches the packs that are only in the bucket. Without All, BackupReport only counts them, and the
+	// backup stays complete only while the original's bucket keeps their objects, which the next merge, trim or
+	// deletion can erase. A backup that is meant to undo a mistake needs All.
 	All bool
-	// Progress is called now and then with the bytes copied so far, and the total.
+	// Progress is called periodically with the number of bytes copied so far and the total.
 	Progress func(done, total int64)
 
 	fs fsys.FS // holds the directory of the backup in tests; test/kit sets it
@@ -35,25 +35,25 @@ type BackupOptions struct {
 // them when the original erases the objects: see BackupOptions.All.
 type BackupReport struct {
 	Streams     int
-	Files       int   // hot files
-	Packs       int   // packs
-	Bytes       int64 // size of both
+	Files       int   // journal files
+	Packs       int   // pack files
+	Bytes       int64 // total size of both
 	RemotePacks int   // packs whose records are only in the bucket, and so not in the backup
 	RemoteBytes int64
-	Damage      []Damage // bytes that do not verify, and were copied as they are
+	Damage      []Damage // bytes that failed verification and were copied unchanged
 }
 
-// Backup copies the store into dir while the store is in use. The directory must be empty or not exist, and is a store
-// of its own afterwards. The backup has everything that was acknowledged before the call, and no stream has a gap. It
-// shows the store at one moment during the call: later appends, trims and deletions are not in it.
+// Backup copies the store into dir while the store is in use. The directory must be empty or not exist, and holds an
+// independent store afterwards. The backup contains everything that was acknowledged before the call, and no stream has
+// a gap. It is a snapshot of one moment during the call: later appends, trims and deletions are not in it.
 //
 // The copied data is verified. Damage is listed in the report and does not stop the copy. If Backup fails or is
-// interrupted, there is no store in the directory, and the next Backup into it starts over. If the process runs as
-// root, the files and directories that it creates belong to the owner of the store.
+// interrupted, the directory holds no store, and the next Backup into it starts over. If the process runs as root, the
+// files and directories that it creates belong to the owner of the store.
 //
-// The errors to act on are ErrInvalid (the directory is not empty, or is inside the store's), *LockedError (another
-// backup is being made there), ErrUnavailable (with All, the bucket does not answer) and ErrStale (the store removed
-// files faster than they were copied).
+// Backup returns ErrInvalid if the directory is not empty or is inside the store's, a *LockedError if another backup is
+// being made there, ErrUnavailable if All is set and the bucket does not respond, and ErrStale if the store removed
+// files faster than they were copied.
 func (s *Store) Backup(ctx context.Context, dir string, o *BackupOptions) (*BackupReport, error) {
 	if s = present(s); s.follower != nil {
 		return nil, errFollowerBackup
@@ -65,7 +65,7 @@ func (s *Store) Backup(ctx context.Context, dir string, o *BackupOptions) (*Back
 	return b.into(ctx, dir, o)
 }
 
-// BackupArchive is Backup into a tar archive, which is written to w. Extracting the archive into an empty directory
+// BackupArchive is like [Store.Backup] but writes a tar archive to w. Extracting the archive into an empty directory
 // yields the store. An incomplete archive yields no store. The tar headers name the owner of the store.
 func (s *Store) BackupArchive(ctx context.Context, w io.Writer, o *BackupOptions) (*BackupReport, error) {
 	if s = present(s); s.follower != nil {
@@ -78,8 +78,8 @@ func (s *Store) BackupArchive(ctx context.Context, w io.Writer, o *BackupOptions
 	return b.archive(ctx, w, o)
 }
 
-// Backup is Store.Backup for a directory, whether a program has the store open or not. It copies what the directory
-// holds now, not what it held when the view was made.
+// Backup is like [Store.Backup] for the view's directory, whether or not a program has the store open. It copies what
+// the directory holds now, not what it held when the view was made.
 func (v *View) Backup(ctx context.Context, dir string, o *BackupOptions) (*BackupReport, error) {
 	if err := v.needsDir("a backup"); err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func (v *View) Backup(ctx context.Context, dir string, o *BackupOptions) (*Backu
 	return b.into(ctx, dir, o)
 }
 
-// BackupArchive is Store.BackupArchive for a directory: see Backup.
+// BackupArchive is like [Store.BackupArchive] for the view's directory. See [View.Backup].
 func (v *View) BackupArchive(ctx context.Context, w io.Writer, o *BackupOptions) (*BackupReport, error) {
 	if err := v.needsDir("a backup"); err != nil {
 		return nil, err

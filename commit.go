@@ -11,47 +11,46 @@ import (
 	"github.com/aof2/aof/internal/segment"
 )
 
-// Commit is records for one stream or several, and the conditions under which they are appended. After any crash,
-// restore or takeover, all of the records are there or none. They have one time, and follow each other in the order of
-// all streams. Together they have the limit MaxBatch, and have to fit into one hot file with the streams that
-// they create.
+// Commit is an atomic, conditional append to one or more streams. After any crash, restore or failover, either all of
+// its records exist or none does. They share one timestamp and have consecutive global positions. Together they must
+// not exceed Options.MaxBatch, and must fit into one journal file along with the streams that they create.
 type Commit struct {
-	If     []Condition // all have to hold
+	If     []Condition // all must hold
 	Append []Part      // at least one; a stream may have several
 	Ack    Ack         // only for Store.Commit
 
-	// Groups is for a program that passes on the commits of another store, many in one. It has their numbers of records,
-	// in their order; each record beyond them is a group of its own. Record.Commit then describes the record's group.
-	// Without Groups, all records are one. Only a Store takes Groups.
+	// Groups is for a program that forwards several commits of another store as one. It lists the number of records in
+	// each original commit, in order; each remaining record forms its own group. Record.Commit then describes the
+	// record's group. Without Groups, all records form one group. Only a Store accepts Groups.
 	Groups []int
 }
 
-// Part is the records of a Commit for one stream. If the stream does not exist, the commit creates it.
+// Part holds the records of a Commit for one stream. If the stream does not exist, the commit creates it.
 type Part struct {
 	Stream  string
 	Records []Entry        // at least one
-	Options *StreamOptions // they apply only if this part creates the stream
+	Options *StreamOptions // used only if this part creates the stream
 
-	// MustExist makes the part create no stream. If there is none, the commit is refused with ErrNotFound, whether its
-	// conditions hold or not.
+	// MustExist prevents the part from creating its stream. If the stream does not exist, the commit fails with
+	// ErrNotFound, whether or not its conditions hold.
 	MustExist bool
 }
 
-// Receipt says where the records of a Commit are.
+// Receipt reports where the records of a Commit were appended.
 type Receipt struct {
 	Parts []PartReceipt // in the order of Commit.Append
 }
 
-// PartReceipt says where the records of a Part are.
+// PartReceipt reports where the records of a Part were appended.
 type PartReceipt struct {
 	Stream      string
 	First, Last Seq
 	Cursor      Cursor // right after Last
 }
 
-// CommitRef says to which Commit a record belongs.
+// CommitRef identifies the Commit to which a record belongs.
 type CommitRef struct {
-	Place   uint64 // of the commit's first record: it distinguishes the commit from all others of the store
+	Place   uint64 // global position of the commit's first record, which identifies the commit in the store
 	Index   int    // how many records of the commit come before this one
 	Records int    // how many records the commit has
 }
@@ -65,11 +64,12 @@ func commitOf(rec *segment.Record) CommitRef {
 	return CommitRef{Place: rec.Place - uint64(index), Index: index, Records: records}
 }
 
-// TryCommit accepts a commit, or refuses it without effect. It ignores the commit's Ack, and never waits for the disk.
+// TryCommit accepts a commit, or refuses it without effect. It ignores the commit's Ack and never waits for the disk.
 // The records become durable together, so WaitDurable for any of them waits for all.
 //
-// *ConditionError: a condition does not hold. ErrInvalid: there is no part, a part has no record, a name is not valid,
-// or two conditions contradict each other. The other errors are those of Stream.TryAppend and CreateStream.
+// It returns a *ConditionError if a condition does not hold, and ErrInvalid if there is no part, a part has no record,
+// a name is invalid, or two conditions contradict each other. The other errors are those of [Stream.TryAppend] and
+// [Store.CreateStream].
 func (s *Store) TryCommit(c *Commit) (Receipt, error) {
 	m, err := newCommitting(&s.opts, c)
 	if err == nil {
@@ -85,12 +85,13 @@ func (s *Store) TryCommit(c *Commit) (Receipt, error) {
 	return m.receipt(), nil
 }
 
-// Commit appends the records of a commit if all of its conditions hold, and returns when its Ack says. It takes one
-// sync. If there is no room it waits, in order with the waiting appends, and then checks the conditions again.
+// Commit atomically appends the records of c if all of its conditions hold, and returns when they have reached the
+// level c.Ack. It needs one fsync. Under backpressure it waits in order with the other appends, and then checks the
+// conditions again.
 //
-// An *UnsettledError comes with the receipt, and names the records of the first part. The whole commit was accepted:
-// do not make it again. After any other error nothing was appended. These errors are the context's, and those of
-// TryCommit except ErrWouldBlock. AckBucket is refused as by Stream.AppendBatch.
+// An *UnsettledError is returned together with the receipt, and names the records of the first part. The whole commit
+// was accepted, so do not repeat it. After any other error (the context's, or one of TryCommit except ErrWouldBlock),
+// nothing was appended. AckBucket is refused in the same cases as by [Stream.AppendBatch].
 func (s *Store) Commit(ctx context.Context, c *Commit) (Receipt, error) {
 	m, err := newCommitting(&s.opts, c)
 	if err != nil {

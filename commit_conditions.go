@@ -11,16 +11,16 @@ import (
 	"github.com/aof2/aof/internal/ledger"
 )
 
-// Condition says where a stream has to stand for a Commit to be accepted. The stream need not get a record. Set exactly
-// one of Next, After and Absent. Records that are accepted count, also if they are not durable yet.
+// Condition is a precondition of a Commit on one stream, to which the commit need not append. Set exactly one of Next,
+// After and Absent. Accepted records count even if they are not durable yet.
 type Condition struct {
 	Stream string
 
-	// Next is the seq that the stream's next record would get. The value 1 also holds if there is no such stream. Next
-	// goes by the name, so a stream that was deleted and made again can meet it.
+	// Next is the seq that the stream's next record must get. The value 1 also holds if the stream does not exist. The
+	// stream is identified by name, so one that was deleted and recreated can satisfy the condition.
 	Next Seq
-	// After holds if the cursor is at the end of this very stream. It fails for another stream of the same name, and
-	// for other records under the same seqs, as after a restore.
+	// After holds if the cursor is at the end of the stream that it came from. It fails for another stream of the same
+	// name, and if the same seqs now belong to other records, as after a restore.
 	After Cursor
 	// Absent holds if there is no stream of that name, not even an empty one.
 	Absent bool
@@ -50,25 +50,25 @@ func (c *Condition) contradicts(d *Condition) bool {
 		mine && other && c.After.Stream != d.After.Stream
 }
 
-// ConditionError refuses a Commit because conditions do not hold. Nothing happened. Read the new records of these
-// streams, decide again, and commit with new conditions.
+// ConditionError reports that a Commit was refused, without effect, because conditions do not hold. Read the new
+// records of these streams, decide again, and commit with new conditions.
 type ConditionError struct {
-	Failed []FailedCondition // all that do not hold, in the order of Commit.If
+	Failed []FailedCondition // every condition that does not hold, in the order of Commit.If
 }
 
-// FailedCondition says where the stream of a condition stands.
+// FailedCondition describes the current state of the stream of a condition that does not hold.
 type FailedCondition struct {
 	Index     int // in Commit.If
 	Condition Condition
 	Exists    bool
-	Next      Seq // the stream's next record, counting accepted ones that are not durable yet; 1 without a stream
+	Next      Seq // the stream's next seq, counting records that are not durable yet; 1 if there is no stream
 
-	// Diverged says that the stream does not have the record of the cursor After. The stream was deleted, or the record
-	// was lost. Read the stream from its beginning.
+	// Diverged reports that the stream does not contain the record of the cursor After, because the stream was deleted
+	// or the record was lost. Read the stream from its beginning.
 	Diverged bool
 }
 
-// String says in a few words why the condition does not hold.
+// String briefly explains why the condition does not hold.
 func (f FailedCondition) String() string {
 	name := f.Condition.Stream
 	switch {

@@ -12,9 +12,9 @@ import (
 	"github.com/aof2/aof/internal/ledger"
 )
 
-// CreateStream creates a stream and returns when the creation is durable. ErrExists: there is a stream of that name.
-// ErrInvalid: the name is not 1 to 255 bytes of UTF-8 without NUL, or the metadata is too long. ErrFull: HotBudget has
-// no room for the stream's entry in the catalog.
+// CreateStream creates a stream and returns when the creation is durable. It returns ErrExists if a stream has that
+// name, ErrInvalid if the name is not 1 to 255 bytes of UTF-8 without NUL or the metadata is too long, and ErrFull if
+// HotBudget has no space for the stream's entry in the catalog.
 func (s *Store) CreateStream(ctx context.Context, name string, o *StreamOptions) (*Stream, error) {
 	if err := inTurn(ctx, &s); err != nil {
 		return nil, err
@@ -41,14 +41,15 @@ func (s *Store) CreateStream(ctx context.Context, name string, o *StreamOptions)
 	return made.streams[0], nil
 }
 
-// BeginStream creates a stream together with its first records, which get the seqs 1, 2, 3 and so on. The Ack of the
-// batch decides when it returns.
+// BeginStream creates a stream together with its first records, which get the seqs 1, 2, 3 and so on. It returns when
+// they have reached the level b.Ack.
 //
-// If it fails, there is no new stream, so no caller finds an empty one. There are two exceptions. After an
-// *UnsettledError, both the stream and the records were accepted. And if the records alone fill a hot file, the stream
-// is created first, and stays if the append fails.
+// If it fails, no stream is created, so no caller sees an empty one. There are two exceptions. After an
+// *UnsettledError, both the stream and the records were accepted. If the records alone fill a journal file, the stream
+// is created first, and remains if the append fails.
 //
-// The errors are those of CreateStream and AppendBatch. ErrExists: a stream of that name exists; append to it.
+// The errors are those of [Store.CreateStream] and [Stream.AppendBatch]. After ErrExists, append to the existing
+// stream.
 func (s *Store) BeginStream(ctx context.Context, name string, o *StreamOptions, b *Batch) (*Stream, error) {
 	if err := inTurn(ctx, &s); err != nil {
 		return nil, err

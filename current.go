@@ -17,12 +17,12 @@ import (
 // staleAfter is the number of leases without a confirmation after which a machine is stale.
 const staleAfter = 3
 
-// ConfirmCurrent returns nil when this store has every record that any machine acknowledged with AckBucket before the
-// call. Call it before a read that must not miss one: a follower lags behind, and a leader may have been replaced
+// ConfirmCurrent returns nil once this store has every record that any machine acknowledged with AckBucket before the
+// call. Call it before a read that must not be stale: a follower lags behind, and a leader may have been replaced
 // without knowing it. Without a Lease, it returns nil at once.
 //
-// It reads the bucket and relies on no clock. Concurrent calls share their requests. The errors to act on are
-// ErrUnavailable and ErrFenced: try again later, or ask the other machine.
+// It reads the bucket and relies on no clock. Concurrent calls share their requests. After ErrUnavailable or ErrFenced,
+// try again later or use the other machine.
 func (s *Store) ConfirmCurrent(ctx context.Context) error {
 	if s = present(s); s.follower != nil {
 		return s.follower.confirm(ctx)

@@ -17,28 +17,27 @@ import (
 	"github.com/aof2/aof/internal/segment"
 )
 
-// Cursor is a position in a stream: right after record Seq, as a reader saw it. Save it with the results that you
-// derived from the records. A reader can later continue exactly there, also in another life of the store, or report
-// that it cannot (ErrDiverged, ErrTrimmed). [Record.Cursor], [Reader.Cursor] and [Stream.CursorAfter] make cursors. To
-// save one, use its text form. A cursor belongs to a stream if its field Stream equals that of the cursor from
-// [Stream.Begin].
+// Cursor is a position in a stream: right after record Seq, as a reader saw it. Save it, in its text form, with the
+// results that you derived from the records. A later reader, even after a restart, either resumes exactly there or
+// reports that it cannot (ErrDiverged, ErrTrimmed). [Record.Cursor], [Reader.Cursor] and [Stream.CursorAfter] return
+// cursors. A cursor belongs to a stream if its Stream field equals that of the cursor from [Stream.Begin].
 //
-// The zero Cursor is not a position. To begin without a saved cursor, use [Stream.Begin]. Reading from there fails with
+// The zero Cursor is not a position. To start without a saved cursor, use [Stream.Begin]. Reading from there fails with
 // ErrTrimmed if the first records have been trimmed.
 type Cursor struct {
-	Stream uint64 // identifies the stream among all streams of all stores, also those of the same name
-	Epoch  uint64 // identifies the life of the store that accepted the record; 0 if no record was seen
+	Stream uint64 // identifies the stream among all streams of all stores, including those of the same name
+	Epoch  uint64 // identifies the run (from Open to Close) that accepted the record; 0 if no record was seen
 	Seq    Seq
 	// Digest is a hash of the record's time and contents. It is 0 if no record was seen, and in cursors of the first
-	// released version. It is 1 if the record was passed unread, and Epoch is that of another record: see Past.
+	// released version. It is 1 if the record was skipped, in which case Epoch is that of another record: see Past.
 	Digest uint64
 }
 
 // passedDigest is the Digest of a cursor after an unread record. A record with this hash is compared by its life alone.
 const passedDigest = 1
 
-// Past returns the cursor that continues after record last, without having read the records between c and there. The
-// new cursor still notices a store that never had the record of c. A reader passes damaged records in this way.
+// Past returns a cursor that resumes after record last, skipping the records between c and last. The new cursor still
+// detects a store that never had the record of c. A reader skips damaged records in this way.
 func (c Cursor) Past(last Seq) Cursor {
 	switch {
 	case last <= c.Seq:
@@ -71,7 +70,7 @@ func appendHex(b []byte, n uint64, digits int) []byte {
 	return b
 }
 
-// ParseCursor reads what String returned. Anything else is ErrInvalid.
+// ParseCursor parses the result of [Cursor.String]. It returns ErrInvalid for any other text.
 func ParseCursor(s string) (Cursor, error) {
 	var c Cursor
 	var sum uint32
@@ -94,11 +93,11 @@ func (c *Cursor) UnmarshalText(b []byte) (err error) {
 	return err
 }
 
-// Value implements driver.Valuer, and Scan implements sql.Scanner. So a cursor can be saved in a database, in the same
-// transaction as the results derived from the records. The value is the text that String returns.
+// Value implements driver.Valuer, so that a cursor can be saved in a database in the same transaction as the results
+// derived from the records. The value is the text that String returns.
 func (c Cursor) Value() (driver.Value, error) { return c.String(), nil }
 
-// Scan reads what Value returned. Anything else, NULL too, is ErrInvalid.
+// Scan implements sql.Scanner for the result of Value. It returns ErrInvalid for anything else, including NULL.
 func (c *Cursor) Scan(v any) error {
 	switch v := v.(type) {
 	case string:
@@ -115,10 +114,10 @@ func (st *Stream) Begin() Cursor {
 	return Cursor{Stream: st.store.journal.Identity(st.lane, st.name, st.created.UnixMilli())}
 }
 
-// CursorAfter returns the position right after an accepted record that has not been trimmed, for instance one that an
-// append returned. A reader that resumes there gets the records after it. CursorAfter reads the record, wherever it is
-// stored; if you read the stream anyway, use [Reader.Cursor]. ErrInvalid: no such record has been accepted. The other
-// errors are those of a Reader, and the context's.
+// CursorAfter returns the cursor right after an accepted record that has not been trimmed, such as one that an append
+// returned. A reader that resumes there gets the records after it. CursorAfter reads the record, wherever it is stored;
+// if you read the stream anyway, use [Reader.Cursor]. It returns ErrInvalid if no such record has been accepted. The
+// other errors are those of a Reader, and the context's.
 func (st *Stream) CursorAfter(ctx context.Context, seq Seq) (Cursor, error) {
 	st = st.present()
 	if b := st.Bounds(); seq == 0 || seq >= b.Next {
@@ -230,7 +229,7 @@ func (r *Reader) diverged(c Cursor, why string) error {
 
 // Cursor returns the position right after the last record returned. If the reader has returned none, that is the
 // position where it begins. The last record stays valid. With ReaderOptions.Types, a call that returns no record moves
-// the position over the records that it has passed.
+// the position over the records that it has skipped.
 func (r *Reader) Cursor() Cursor {
 	r.settle()
 	return r.at

@@ -9,9 +9,9 @@ import (
 	"github.com/aof2/aof/internal/snapshot"
 )
 
-// Decision is one decision of the store, as the journal holds it.
+// Decision is one metadata change, such as the creation of a stream, as recorded in the journal.
 type Decision struct {
-	Seq    uint64 // decisions are numbered 1, 2, 3 and so on
+	Seq    uint64 // metadata changes are numbered 1, 2, 3 and so on
 	File   string // relative to the store's directory
 	Offset int64  // of its frame
 	Time   time.Time
@@ -19,16 +19,15 @@ type Decision struct {
 	Fields []DecisionField
 }
 
-// DecisionField is one field of a decision: its name, and a bool, an int64, a uint64, a string, a
-// []DecisionField, or a []any of these. Checksums, hashes and bytes are hexadecimal digits.
+// DecisionField is one field of a metadata change: a name, and a value that is a bool, int64, uint64, string,
+// []DecisionField, or a []any of these. Checksums, hashes and bytes are hexadecimal strings.
 type DecisionField struct {
 	Name  string
 	Value any
 }
 
-// Decisions calls fn with every decision in a hot file, oldest first, including those that a
-// snapshot covers. Decisions in files that have been removed are gone. It returns the decisions
-// that do not verify. If fn returns an error, Decisions stops.
+// Decisions calls fn for every metadata change in the existing journal files, oldest first, including those that a
+// snapshot covers. It returns the changes that fail verification. If fn returns an error, Decisions stops.
 func (v *View) Decisions(ctx context.Context, fn func(Decision) error) ([]Damage, error) {
 	var own error
 	bad, err := v.loaded.journal.Decisions(ctx, func(at journal.DecisionAt) error {
@@ -87,19 +86,19 @@ func publicValue(value any) any {
 	return value
 }
 
-// JournalReport says what [View.CheckJournal] found.
+// JournalReport is the result of [View.CheckJournal].
 type JournalReport struct {
 	Snapshots   []SnapshotInfo // oldest first
-	First, Last uint64         // the decisions in hot files; 0 if there are none
-	Decisions   uint64         // how many there are
-	Folded      uint64         // those between the oldest snapshot and the newest
-	Behind      uint64         // those after the newest snapshot
-	Sealed      int            // sealed files that match the decision that sealed them
-	Runs        int            // runs in them
-	Files       []uint64       // hot files with data, in journal order
-	Links       int            // those that begin where the previous one ends
-	Named       []uint64       // hot files that journal/current names
-	Clean       bool           // journal/current says where the last life ended
+	First, Last uint64         // the range of metadata changes in journal files; 0 if there are none
+	Decisions   uint64         // the number of those changes
+	Folded      uint64         // changes between the oldest snapshot and the newest
+	Behind      uint64         // changes after the newest snapshot
+	Sealed      int            // sealed files that match the metadata change that sealed them
+	Runs        int            // runs in those files (see RunInfo)
+	Files       []uint64       // journal files with data, in order
+	Links       int            // files that begin where the previous one ends
+	Named       []uint64       // journal files that journal/current names
+	Clean       bool           // journal/current records where the journal ended at the last Close
 	Epoch       uint64
 	Problems    []string // one sentence each
 }
@@ -107,19 +106,19 @@ type JournalReport struct {
 // SnapshotInfo describes a snapshot of the catalog.
 type SnapshotInfo struct {
 	Path  string // relative to the store's directory
-	Seq   uint64 // the last decision it includes
+	Seq   uint64 // the last metadata change that it includes
 	Bytes int64
 }
 
-// CheckJournal checks that the store's own records are consistent:
+// CheckJournal checks that the store's metadata is consistent:
 //
-//   - Applying all decisions to the oldest snapshot gives the newest one, byte for byte.
-//   - Applying the later decisions gives the catalog that the store works with.
-//   - Each sealed file matches the decision that sealed it.
-//   - The hot files follow one another, and journal/current names them.
+//   - Applying the metadata changes to the oldest snapshot yields the newest one, byte for byte.
+//   - Applying the later changes yields the catalog that the store uses.
+//   - Each sealed file matches the change that sealed it.
+//   - The journal files follow one another, and journal/current names them.
 //
-// It does not read records; [View.Verify] does. ErrStale: the program that has the store open has
-// moved on meanwhile.
+// It does not read records; [View.Verify] does. It returns ErrStale if the program that has the store open has changed
+// the files in the meantime.
 func (v *View) CheckJournal(ctx context.Context) (*JournalReport, error) {
 	if err := v.needsDir("a check of the journal"); err != nil {
 		return nil, err

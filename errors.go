@@ -12,55 +12,53 @@ import (
 	"github.com/aof2/aof/internal/mark"
 )
 
-// Errors that callers act on. Compare them with errors.Is. docs/reference/errors.md says what to do
-// about each.
+// Errors that callers can handle. Test for them with errors.Is. docs/reference/errors.md explains what to do about
+// each.
 var (
 	// ErrWouldBlock is matched by every WouldBlockError.
 	ErrWouldBlock = ctxerr.Sentinel("aof: would block")
-	// ErrUnsettled is matched by every UnsettledError: something was accepted, and it is not known whether it is durable.
-	// Test for it first: such an error also matches the error that ended the wait, often that of a context.
+	// ErrUnsettled is matched by every UnsettledError: a change was accepted, but may not be durable. Test for it
+	// first, because such an error also matches the error that ended the wait, often that of a context.
 	ErrUnsettled = ctxerr.Sentinel("aof: accepted, durability unknown")
-	// ErrClosed: the store, view or reader has been closed.
+	// ErrClosed means that the store, view or reader has been closed.
 	ErrClosed = ctxerr.Sentinel("aof: closed")
-	// ErrNotFound: there is no such store or stream.
+	// ErrNotFound means that the store or stream does not exist.
 	ErrNotFound = ctxerr.Sentinel("aof: not found")
-	// ErrExists: a stream of that name exists already.
+	// ErrExists means that a stream of that name already exists.
 	ErrExists = ctxerr.Sentinel("aof: exists already")
-	// ErrInvalid: an argument can never be right. Trying again does not help.
+	// ErrInvalid means that an argument is invalid. Retrying does not help.
 	ErrInvalid = ctxerr.Sentinel("aof: invalid")
 	// ErrTrimmed is matched by every TrimmedError.
 	ErrTrimmed = ctxerr.Sentinel("aof: trimmed")
-	// ErrTooLarge: the record or batch is over its limit and will never fit.
+	// ErrTooLarge means that a record or batch exceeds its size limit and will never fit.
 	ErrTooLarge = ctxerr.Sentinel("aof: too large")
 	// ErrMismatch is matched by every MismatchError and ConditionError.
 	ErrMismatch = ctxerr.Sentinel("aof: unexpected next record")
 	// ErrDiverged is matched by every DivergedError.
 	ErrDiverged = ctxerr.Sentinel("aof: the stream does not match the cursor")
-	// ErrFull: neither the budget nor the disk has room for another hot file, and no work
-	// in progress will make any. Every FullError matches it.
+	// ErrFull is matched by every FullError: the budget or the disk has no space for another journal file, and no work
+	// in progress will free any.
 	ErrFull = ctxerr.Sentinel("aof: full")
 	// ErrLocked is matched by every LockedError.
 	ErrLocked = ctxerr.Sentinel("aof: locked")
 	// ErrCorrupt is matched by every CorruptError.
 	ErrCorrupt = ctxerr.Sentinel("aof: corrupt")
-	// ErrReadOnly: the store accepts no appends, because its disk failed, because its directory
-	// was taken away (see DisplacedError), or because Open found damage that has to be looked at
-	// first. Reads still work.
+	// ErrReadOnly means that the store accepts no appends, because its disk failed, its directory was moved or removed
+	// (see DisplacedError), or Open found damage that needs attention first. Reads still work.
 	ErrReadOnly = ctxerr.Sentinel("aof: read-only")
 	// ErrNotLocal is matched by every NotLocalError.
 	ErrNotLocal = ctxerr.Sentinel("aof: not on the local disk")
-	// ErrUnavailable: the bucket does not answer, or not as it should, so records that
-	// are only there cannot be read for now. Nothing is lost; try again later.
+	// ErrUnavailable means that the bucket is unreachable or responds incorrectly, so records that are only there
+	// cannot be read at present. Nothing is lost; try again later.
 	ErrUnavailable = ctxerr.Sentinel("aof: the bucket is not available")
-	// ErrFenced: the bucket belongs to another store, because that store has taken it or
-	// because it never was this one's. This store no longer changes the bucket;
-	// everything local still works. With Options.Lease, only reads do.
+	// ErrFenced means that the bucket belongs to another store, which has claimed it or has always owned it. This store
+	// no longer changes the bucket. Local operations still work; with Options.Lease, only reads do.
 	ErrFenced = ctxerr.Sentinel("aof: the bucket is not this store's")
-	// ErrStale: the program that has the store open has removed a file that the View
-	// relies on. Call Inspect again. In the view of a bucket: a cursor is ahead of the bucket.
+	// ErrStale means that the program that has the store open has removed a file that the View needs: call Inspect
+	// again. For a view of a bucket, it means that a cursor is ahead of the bucket.
 	ErrStale = ctxerr.Sentinel("aof: the view is out of date")
-	// ErrVersion: a newer version of this package wrote the directory. Nothing was
-	// changed; open it with that version.
+	// ErrVersion means that a newer version of this package wrote the directory. Nothing was changed; open it with that
+	// version.
 	ErrVersion = ctxerr.Sentinel("aof: written by a newer version")
 )
 
@@ -72,33 +70,33 @@ var repeatable = []error{
 // Retryable reports whether the call that returned err had no effect and may succeed later. It is false for nil, for
 // permanent errors, and for ErrUnsettled, whichever error it wraps: a retry would append those records twice.
 //
-// The answer is meant for a service, whose clients may reach another instance or a later life of the store. After
-// ErrClosed, the same Store never succeeds again, so a retry loop in the program that opened it must end.
+// The result is meant for a service, whose clients may reach another instance or a reopened store. After ErrClosed, the
+// same Store never succeeds again, so a retry loop in the program that opened it must end.
 func Retryable(err error) bool {
 	return !errors.Is(err, ErrUnsettled) && slices.ContainsFunc(repeatable, func(e error) bool { return errors.Is(err, e) })
 }
 
-// BlockKind says what a call would have to wait for.
+// BlockKind identifies what a call would have to wait for.
 type BlockKind uint8
 
-// The kinds of waiting.
+// The reasons for which a call can block.
 const (
-	// BlockAdmission: neither the budget nor the disk has room for another hot file, and room is being made; or the
-	// backlog of hot files to be compressed is at its limit.
+	// BlockAdmission is backpressure: space for another journal file is still being freed in the budget or on the disk,
+	// or the backlog of journal files to be compressed is at its limit.
 	BlockAdmission BlockKind = iota + 1
-	// BlockRollover: the next hot file is not prepared yet.
+	// BlockRollover means that the next journal file is not prepared yet.
 	BlockRollover
-	// BlockFlush: MaxUnflushed bytes have been accepted and are not on disk yet.
+	// BlockFlush means that MaxUnflushed bytes have been accepted and are not on disk yet.
 	BlockFlush
-	// BlockHydration: the records are being fetched from the disk or the bucket.
+	// BlockHydration means that the records are being fetched from the disk or the bucket.
 	BlockHydration
-	// BlockTail: there is no further record yet.
+	// BlockTail means that the reader is at the end, and there is no further record yet.
 	BlockTail
-	// BlockLease: it is not known to be this machine's turn. Its lease has run out, or it follows another machine.
+	// BlockLease means that this machine is not known to be the leader: its lease has expired, or it is a follower.
 	BlockLease
 )
 
-// String is the kind in one word.
+// String returns the kind as one word.
 func (k BlockKind) String() string {
 	switch k {
 	case BlockAdmission:
@@ -117,7 +115,7 @@ func (k BlockKind) String() string {
 	return "unknown"
 }
 
-// WouldBlockError says why a Try call could not proceed. The call had no effect.
+// WouldBlockError reports why a Try call could not proceed. The call had no effect.
 type WouldBlockError struct {
 	Kind BlockKind
 
@@ -126,7 +124,7 @@ type WouldBlockError struct {
 	ready  <-chan struct{} // if set, used instead of mark
 }
 
-// NewWouldBlock returns the refusal for a Try call that is implemented outside a store, as in package aofclient. The
+// NewWouldBlock returns the error for a Try call that is implemented outside a store, as in package aofclient. The
 // caller closes ready when it is worth trying again.
 func NewWouldBlock(kind BlockKind, ready <-chan struct{}) *WouldBlockError {
 	return &WouldBlockError{Kind: kind, ready: ready}
@@ -138,7 +136,7 @@ func (e *WouldBlockError) Error() string { return "aof: would block: " + e.Kind.
 func (e *WouldBlockError) Is(target error) bool { return errors.Is(ErrWouldBlock, target) }
 
 // Ready returns a channel that is closed when it is worth trying again, or when the store closes. It is a hint, not a
-// promise: another caller may have been faster. For an error that was built as a literal, as in your own tests, the
+// promise: the next attempt may block again. For an error that was built as a literal, as in your own tests, the
 // channel is already closed.
 func (e *WouldBlockError) Ready() <-chan struct{} {
 	if e.ready != nil {
@@ -150,27 +148,26 @@ func (e *WouldBlockError) Ready() <-chan struct{} {
 	return e.mark.Reached(e.target)
 }
 
-// FullError says that there is no room for another hot file. Trim or delete streams, free
-// disk space, or raise Options.HotBudget (Options.WarmBudget if it is the packs that have
-// no room), and append again. Only a new budget needs a restart.
+// FullError reports that there is no space for another journal file. Trim or delete streams, free disk space, or raise
+// Options.HotBudget (or Options.WarmBudget, if the packs are out of space), and append again. Only a new budget needs a
+// restart.
 type FullError struct {
-	Used   int64 // bytes that the store takes
-	Budget int64 // bytes that it may take; 0 if the cause is a full disk or the Backlog
-	// Backlog is how many bytes of hot files wait to be compressed, if appends were refused because this backlog is at its
-	// limit; else 0. Err says why the files are not compressed.
+	Used   int64 // bytes that the store uses
+	Budget int64 // bytes that it may use; 0 if the cause is a full disk or the Backlog
+	// Backlog is the size of the journal files waiting to be compressed, if appends were refused because this backlog
+	// is at its limit, and 0 otherwise. Err then explains why the files are not being compressed.
 	Backlog int64
-	// Pinned names up to eight streams that keep the oldest hot file from being removed:
-	// those with records in the oldest hot file that is in no pack, or, if packs have no
-	// room either, in the oldest pack. Trimming all of them frees it.
+	// Pinned names up to eight streams that prevent the removal of the oldest journal file: those with records in the
+	// oldest file that is not in a pack yet or, if packs are out of space too, in the oldest pack. Trimming all of them
+	// frees it.
 	Pinned []string
 	Err    error // the operation that was refused
 
-	// Fits is about the size in bytes of the largest append that still fits into the open hot file. It is 0 if the file
-	// has little or no room, and before the first append. Only Store.Writable and Store.Full set it.
+	// Fits is the approximate size in bytes of the largest append that still fits into the open journal file. It is 0
+	// if the file is (almost) full, and before the first append. Only Store.Writable and Store.Full set it.
 	Fits int64
 
-	// UploadErr says why packs are not being uploaded, which would make room; nil if
-	// nothing prevents it.
+	// UploadErr is the error that prevents packs from being uploaded, which would free space, or nil.
 	UploadErr error
 }
 
@@ -192,13 +189,13 @@ func (e *FullError) Is(target error) bool { return errors.Is(ErrFull, target) }
 func (e *FullError) Unwrap() error { return e.Err }
 
 // RemainsError lists the files and objects that may still hold records, or names of streams, that Store.Forget was
-// asked to remove. The records cannot be read through the store. Repeating the call continues the work. A RemainsError
+// asked to erase. The records cannot be read through the store. Repeating the call continues the work. A RemainsError
 // also matches the error that prevented the removal.
 type RemainsError struct {
 	Files   []string // relative to the store's directory
 	Objects []string // keys in the bucket
-	// Until is when to call again, if another copy of the store may need some of the objects; else zero. Store.AdoptBucket
-	// ends this wait.
+	// Until is the time at which to call again if another copy of the store may need some of the objects, and zero
+	// otherwise. Store.AdoptBucket ends this wait.
 	Until time.Time
 	Err   error
 }
@@ -230,15 +227,14 @@ func (e *RemainsError) Error() string {
 // Unwrap returns the error that prevented the removal.
 func (e *RemainsError) Unwrap() error { return e.Err }
 
-// UnsettledError says that records First..Last were accepted, but that the wait for their
-// durability ended early, with Err. Do not append them again. WaitDurable(Last) settles
-// it while the store is open.
+// UnsettledError reports that records First..Last were accepted, but that the wait for their durability ended early
+// with Err. Do not append them again. While the store is open, WaitDurable(Last) determines the outcome.
 //
-// With Durable, the records have been synced, and it was the wait for the bucket that ended
-// early. WaitInBucket settles that, for each record.
+// If Durable is set, the records have been fsynced and only the wait for the bucket ended early. WaitInBucket
+// determines that outcome, for each record.
 //
-// First is 0 if it was the creation, deletion or trim of a stream that was accepted. A
-// Reader with Undurable returns this error for records that the store has given up.
+// First is 0 if the accepted change was the creation, deletion or trim of a stream. A Reader with Undurable returns
+// this error for records that the store has abandoned after a disk failure.
 type UnsettledError struct {
 	First, Last Seq
 	Err         error
@@ -264,8 +260,8 @@ func (e *UnsettledError) Is(target error) bool { return errors.Is(ErrUnsettled, 
 // Unwrap returns the error that ended the wait.
 func (e *UnsettledError) Unwrap() error { return e.Err }
 
-// MismatchError refuses a conditional append: another caller appended first, or this append was accepted before.
-// Nothing happened. Read the stream from Expected on, decide again, and append with Next.
+// MismatchError reports that a conditional append was refused without effect: another caller appended first, or this
+// append was already accepted. Read the stream from Expected, decide again, and append with Next.
 type MismatchError struct {
 	Stream   string
 	Expected Seq // the batch's ExpectNext
@@ -279,10 +275,9 @@ func (e *MismatchError) Error() string {
 // Is matches ErrMismatch.
 func (e *MismatchError) Is(target error) bool { return errors.Is(ErrMismatch, target) }
 
-// DivergedError says that the stream no longer matches what the cursor's reader saw: the
-// record was lost in a crash before it was durable, or this is another stream of the same
-// name. Reading on would silently skip or repeat records, so first reconsider whatever
-// was derived from records up to the cursor.
+// DivergedError reports that the stream no longer matches what the cursor's reader saw: the record was lost in a crash
+// before it was durable, or this is another stream of the same name. Continuing would silently skip or repeat records,
+// so first review the results that were derived from the records up to the cursor.
 type DivergedError struct {
 	Stream string
 	Seq    Seq // of the cursor
@@ -296,8 +291,7 @@ func (e *DivergedError) Error() string {
 // Is matches ErrDiverged.
 func (e *DivergedError) Is(target error) bool { return errors.Is(ErrDiverged, target) }
 
-// TrimmedError says that the requested record has been trimmed. First is the oldest one
-// left.
+// TrimmedError reports that the requested record has been trimmed. First is the oldest remaining one.
 type TrimmedError struct {
 	First  Seq
 	Stream string // only from a StoreReader
@@ -313,8 +307,7 @@ func (e *TrimmedError) Error() string {
 // Is matches ErrTrimmed.
 func (e *TrimmedError) Is(target error) bool { return errors.Is(ErrTrimmed, target) }
 
-// NotLocalError says that records First..Last are only in the bucket, where a Reader with
-// LocalOnly does not look.
+// NotLocalError reports that records First..Last are only in the bucket, which a Reader with LocalOnly does not read.
 type NotLocalError struct {
 	Stream      string
 	First, Last Seq
@@ -351,7 +344,7 @@ func (e *CorruptError) Error() string {
 // Is matches ErrCorrupt.
 func (e *CorruptError) Is(target error) bool { return errors.Is(ErrCorrupt, target) }
 
-// LockedError says which program has the store open.
+// LockedError reports that another program has the store open.
 type LockedError struct {
 	Dir    string
 	Holder string // pid, host and start time, as the holder wrote them
@@ -364,9 +357,9 @@ func (e *LockedError) Error() string {
 // Is matches ErrLocked.
 func (e *LockedError) Is(target error) bool { return errors.Is(ErrLocked, target) }
 
-// DisplacedError says that the store is no longer the one in its directory. The directory, the file LOCK or a journal
-// file was removed, moved away or replaced while the store was open, so another program may have opened a store there.
-// The displaced store accepts no more appends and changes nothing more. Records acknowledged earlier are in the
+// DisplacedError reports that the store is no longer the one in its directory. The directory, the file LOCK or a
+// journal file was removed, moved away or replaced while the store was open, so another program may have opened a store
+// there. The displaced store accepts no more appends and makes no more changes. Records acknowledged earlier are in the
 // directory that it had opened. Close the store, and find out what happened to the directory before opening it again.
 type DisplacedError struct {
 	Name string // the file or directory that is gone
@@ -383,12 +376,12 @@ func (e *DisplacedError) Is(target error) bool { return errors.Is(ErrReadOnly, t
 // maxMissing is how many missing objects the message names.
 const maxMissing = 8
 
-// MissingError says that objects are missing from the bucket. A restore is refused with it, unless
-// RestoreOptions.Incomplete asks to restore the rest.
+// MissingError reports that objects are missing from the bucket. Restore fails with it unless RestoreOptions.Incomplete
+// is set.
 //
 // An open store reports it if its bucket is at a new address, or is an older copy, and lacks objects that exist nowhere
-// else. The store continues by itself once the objects have been copied there. In a life with Options.NewBucket it
-// continues without them.
+// else. The store resumes automatically once the objects have been copied there. If it was opened with
+// Options.NewBucket, it continues without them.
 type MissingError struct {
 	Objects []MissingObject
 }

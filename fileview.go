@@ -12,19 +12,19 @@ import (
 	"github.com/aof2/aof/internal/segment"
 )
 
-// FileKind says what kind of file [InspectFile] was given.
+// FileKind is the kind of file that [InspectFile] opened.
 type FileKind string
 
-// The kinds of files that can be read alone.
+// The kinds of files that can be read without their store.
 const (
-	FileKindPack     FileKind = "pack"     // a pack, or the object of one
-	FileKindHot      FileKind = "hot file" // a file of the journal
+	FileKindPack     FileKind = "pack"     // a pack, from the disk or the bucket
+	FileKindHot      FileKind = "hot file" // a journal file
 	FileKindSegments FileKind = "segments" // the contents of a pack, decompressed
 )
 
-// FileView is one file of a store, read on its own: the file may be anywhere, another program may have it open, and the
-// rest of the store is not needed. None of these files contains stream names, so streams are identified by their ids. A
-// FileView belongs to one goroutine at a time.
+// FileView is a single file of a store, read in isolation: the file may be anywhere, another program may have it open,
+// and the rest of the store is not needed. None of these files contains stream names, so streams are identified by
+// their ids. A FileView is not safe for concurrent use.
 type FileView struct {
 	path string
 	fs   fsys.FS
@@ -32,9 +32,9 @@ type FileView struct {
 	lone *inspect.File
 }
 
-// InspectFile opens a pack, the object of a pack from a bucket, a hot file, or the segments that
-// `zstd -d` makes of a pack. It recognises the file by its contents, not its name. It takes no lock
-// and writes nothing. ErrInvalid: the file is none of these.
+// InspectFile opens a pack (from the disk or a bucket), a journal file, or a pack that was decompressed with `zstd -d`.
+// It recognises the file by its contents, not its name, and returns ErrInvalid for any other file. It takes no lock and
+// writes nothing.
 func InspectFile(ctx context.Context, path string) (*FileView, error) {
 	whole, err := filepath.EvalSymlinks(path)
 	if err != nil {
@@ -68,7 +68,7 @@ func (v *FileView) open(ctx context.Context) error {
 	return nil
 }
 
-// Kind returns what kind of file it is.
+// Kind returns the kind of the file.
 func (v *FileView) Kind() FileKind {
 	switch v.lone.Kind() {
 	case inspect.Pack:
@@ -80,8 +80,8 @@ func (v *FileView) Kind() FileKind {
 	}
 }
 
-// Sealed reports whether the file itself records where its data ends. An unsealed hot file does
-// not, so its last records may never have been acknowledged, and the store may not count them.
+// Sealed reports whether the file itself records where its data ends. An unsealed journal file does not, so its last
+// records may never have been acknowledged, and the store may not count them.
 func (v *FileView) Sealed() bool { return v.lone.Sealed() }
 
 // Runs lists the runs that the file itself records, by stream id. The names of the streams are empty.
@@ -92,8 +92,8 @@ func (v *FileView) Runs() (runs []RunInfo) {
 	return runs
 }
 
-// FileDamage is a range of a file that does not verify, with the records lost in it. A Length of 0 marks a position.
-// ID, First and Last are 0 if the range held no records, or if their stream is not known.
+// FileDamage is a byte range of a file that fails verification, with the records lost in it. A Length of 0 marks a
+// position. ID, First and Last are 0 if the range held no records, or if their stream is not known.
 type FileDamage struct {
 	Offset, Length int64
 	ID             uint32
@@ -102,8 +102,8 @@ type FileDamage struct {
 }
 
 // Walk calls fn with every record of the streams with these ids, or of all streams if ids is empty. The order is that
-// of the file: in a pack one stream after the other, in a hot file as they were appended. Walk skips damage and returns
-// it. If fn returns an error, Walk stops. fn must not keep any part of the record.
+// of the file: stream by stream in a pack, and as appended in a journal file. Walk skips damage and returns it. If fn
+// returns an error, Walk stops. fn must not keep any part of the record.
 func (v *FileView) Walk(ctx context.Context, ids []uint32, fn func(id uint32, r Record) error) ([]FileDamage, error) {
 	var wanted map[uint32]bool
 	if len(ids) > 0 {

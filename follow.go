@@ -24,22 +24,22 @@ const (
 	followAgain  = 10 * time.Second       // the pause after an error with which Open would have ended
 )
 
-// OpenOrFollow is Open for a store with a Lease that does not wait for this machine's turn. If another machine leads,
-// the store follows: it reads the bucket twice a second, and shows the records there by the same calls and cursors. It
-// takes over when Open would have returned. Its streams and readers then go on, without a gap or a repeated record.
-// [Store.Turn] says which of the two it does.
+// OpenOrFollow is like [Open] for a store with a Lease, but does not wait for this machine to become the leader. If
+// another machine is the leader, the store is a follower: it reads the bucket twice a second, and serves the records
+// there through the same calls and cursors. It becomes the leader when Open would have returned. Its streams and
+// readers then continue without a gap or a repeated record. [Store.Turn] reports the current role.
 //
-// While the store follows:
-//   - Calls that would change it wait for its turn, and their Try forms return WouldBlock(BlockLease). OpenStream
-//     returns as soon as the stream exists. Backups are ErrInvalid.
+// While the store is a follower:
+//   - Calls that would change it wait until it is the leader, and their Try forms return a WouldBlockError with
+//     BlockLease. OpenStream returns as soon as the stream exists. Backups fail with ErrInvalid.
 //   - A cursor or position that is ahead of the bucket gives ErrStale. Try again a moment later.
-//   - While the bucket is away, the store shows the last state that it has read. If it has read none, Stream and Reader
-//     return ErrUnavailable, and listings are empty.
-//   - If the bucket gets another history, readers that have passed the fork return ErrDiverged, and the store follows
-//     the new history.
+//   - While the bucket is unreachable, the store serves the last state that it read. If it has read none, Stream and
+//     Reader return ErrUnavailable, and listings are empty.
+//   - If the bucket's history is replaced, readers that are past the point of divergence return ErrDiverged, and the
+//     store follows the new history.
 //
-// OpenOrFollow waits at most two seconds for the bucket and for opening the store. Errors in that time are those of
-// Open. Later ones are in Turn.Problem, and the store tries again. ctx is only for this call.
+// OpenOrFollow waits at most two seconds for the bucket and for the store to open. Errors in that time are those of
+// Open. Later ones appear in Turn.Problem, and the store retries. The context applies only to this call.
 func OpenOrFollow(ctx context.Context, dir string, opts *Options) (*Store, error) {
 	if ctx.Err() != nil {
 		return nil, ctxerr.Error(ctx)
@@ -66,12 +66,12 @@ func OpenOrFollow(ctx context.Context, dir string, opts *Options) (*Store, error
 	return f.front, nil
 }
 
-// Take makes a store that follows take over without waiting for the lease to run out, also from an owner that has no
-// lease. Use it when the owner is known to be gone: records that only the owner has stay on its disk. Take
-// first watches the bucket for signs of life, and returns when this store leads. It returns nil at once if it does.
+// Take promotes a follower to leader without waiting for the lease to expire, even if the bucket's owner has no lease.
+// Use it when the owner is known to be down: records that it has not uploaded stay on its disk. Take first watches the
+// bucket for activity, and returns when this store is the leader, at once if it already is.
 //
-// ErrFenced: the owner is alive, another machine was faster, or this store has lost its turn. After another error the
-// store goes on following.
+// It returns ErrFenced if the owner is still running, another machine was promoted first, or this store has lost its
+// leadership. After any other error the store remains a follower.
 func (s *Store) Take(ctx context.Context) error {
 	if f := present(s).follower; f != nil {
 		if err := f.candidate.take(ctx, f.ended); err != nil {

@@ -14,41 +14,41 @@ import (
 	"github.com/aof2/aof/internal/fsys"
 )
 
-// ForgetOptions select what to forget. The zero value is the whole stream.
+// ForgetOptions select what to erase. The zero value is the whole stream.
 type ForgetOptions struct {
 	Before Seq    // only the records below this one; 0 deletes the stream
 	ID     uint32 // StreamInfo.ID of the stream, which may have been deleted; 0 finds it by name
 }
 
-// Forget removes records that must not be kept anywhere, such as those of a person. It deletes or trims the stream. It
-// returns nil only when no file of the store and no object in its bucket holds these records any more, nor the name and
-// metadata of a deleted stream. To get there, it rolls the open hot file, removes the hot files with any of this data,
-// rewrites packs without the records and snapshots without the name, and erases the old objects.
+// Forget erases records that must not be kept anywhere, such as personal data under the GDPR. It deletes or trims the
+// stream, and returns nil only when no file of the store and no object in its bucket holds these records, or the name
+// and metadata of a deleted stream. To achieve this, it closes the open journal file, removes the journal files with
+// any of this data, rewrites packs without the records and snapshots without the name, and deletes the old objects.
 //
-// Forget also works for a stream that was deleted or trimmed earlier. If a stream of that name exists and another was
-// deleted, ForgetOptions.ID must say which one is meant. ErrNotFound: there is no such stream, and nothing is left of a
-// deleted one. With the ID of a stream that once existed, a repeated call returns nil again.
+// Forget also works for a stream that was deleted or trimmed earlier. If one stream of that name exists and another was
+// deleted, ForgetOptions.ID must select one. Forget returns ErrNotFound if there is no such stream and nothing is left
+// of a deleted one. With the ID of a stream that once existed, a repeated call returns nil again.
 //
-// If Forget cannot finish now, a *RemainsError says where the records may still be, and why. They cannot be read, and
-// repeating the call continues the work. Rewriting packs may take long, so do not call Forget where a user waits for
-// the answer. To watch the progress, let ctx end soon and call again: the *RemainsError lists the remaining files and
-// objects, and until when they must stay.
+// If Forget cannot finish now, a *RemainsError reports where the records may still be, and why. They cannot be read,
+// and repeating the call continues the work. Rewriting packs can take a long time, so do not call Forget while a user
+// waits for a response. To watch its progress, call it repeatedly with a short deadline: the *RemainsError lists the
+// remaining files and objects, and until when they must stay.
 //
 // A store that has objects in a bucket must be opened with that bucket, or Forget does nothing and returns
-// ErrUnavailable. A backup has no objects, because the bucket is the original's. Open a backup without the bucket, or
-// Forget does nothing and returns ErrFenced. Call Forget in the original too.
+// ErrUnavailable. A backup owns no objects, because the bucket is the original's. Open a backup without the bucket, or
+// Forget does nothing and returns ErrFenced. Call Forget on the original too.
 //
-// Forget also clears the records of that name which a takeover took back from this machine: see ListKept. With Before,
-// they go if a record since that takeover goes.
+// Forget also erases this machine's rolled-back records of that name (see [ListKept]). With Before, it erases them if
+// it erases any record that was appended after the failover that rolled them back.
 //
-// Forget cannot see copies: snapshots of the disk, older versions of objects, backups, buckets that the store used
-// before, and other copies of the directory.
+// Forget cannot reach copies: disk snapshots, older versions of objects, backups, buckets that the store used before,
+// and other copies of the directory.
 //
-// An upload that was interrupted, as by a kill, may still arrive in the bucket for two minutes. Forget blocks it with
-// an empty object under the same key, which is deleted later. Forget waits out the two minutes only in a bucket where
-// deleted objects keep their keys (object.Probe.MarksCount), and after a takeover or a restore: the keys of the former
-// owner's last puts are not known. Packs in the bucket that the store does not know may hold the records too. Forget
-// deletes those from before a takeover, and names the others in a *RemainsError.
+// An interrupted upload, such as that of a killed process, may still arrive in the bucket for two minutes. Forget
+// blocks it with an empty object under the same key, which is deleted later. It waits out the two minutes only in a
+// bucket where deleted objects keep their keys (object.Probe.MarksCount), and after a failover or a restore, when the
+// keys of the former owner's last uploads are unknown. Packs in the bucket that the store does not know may hold the
+// records too. Forget deletes those from before a failover, and lists the others in a *RemainsError.
 func (s *Store) Forget(ctx context.Context, name string, o ForgetOptions) error {
 	if err := inTurn(ctx, &s); err != nil {
 		return err
@@ -69,11 +69,11 @@ func (s *Store) Forget(ctx context.Context, name string, o ForgetOptions) error 
 	return noneLeft(name)
 }
 
-// ForgetAll is Forget for all streams that the function is selects, such as those of one person. The function is called
-// for each existing stream, and for each deleted one of which records may be left. So repeating the call continues the
-// work after any error, a restart or a restore. ForgetAll returns nil when nothing is left. A pack with records of
-// several of these streams is rewritten only once. The function is also called for the streams that ListKept lists,
-// with the id 0 if this store never had them.
+// ForgetAll is like [Store.Forget] for every stream for which the given function returns true, such as those of one
+// person. The function is called for each existing stream, for each deleted one whose records may remain, and for the
+// streams that ListKept lists (with id 0 if this store never had them). Repeating the call therefore continues the work
+// after any error, restart or restore. ForgetAll returns nil when nothing is left. A pack with records of several
+// selected streams is rewritten only once.
 func (s *Store) ForgetAll(ctx context.Context, is func(name string, id uint32) bool) error {
 	if err := inTurn(ctx, &s); err != nil {
 		return err

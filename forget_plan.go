@@ -15,34 +15,34 @@ import (
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
-// ForgetPlan says what Store.Forget would remove, and from where.
+// ForgetPlan describes what Store.Forget would erase, and from where.
 type ForgetPlan struct {
-	Stream  string // the name of the stream, also if it was deleted
-	ID      uint32 // its number; 0 if several deleted streams had this name
-	Records uint64 // how many records can be read now and would be forgotten
-	// Files and Objects hold records to be forgotten, or may hold some that were deleted or trimmed earlier. Forget
-	// removes them, or rewrites them without these records. Files are relative to the store's directory, and Objects are
-	// keys in its bucket. A backup has no Objects, because they are the original's. A directory of ListKept
-	// stands for its files.
+	Stream  string // the name of the stream, even if it was deleted
+	ID      uint32 // its id; 0 if several deleted streams had this name
+	Records uint64 // the number of readable records that would be erased
+	// Files and Objects hold records to be erased, or may hold some that were deleted or trimmed earlier. Forget
+	// removes them, or rewrites them without these records. Files are relative to the store's directory, and Objects
+	// are keys in its bucket. A backup has no Objects, because they are the original's. A directory of rolled-back
+	// records (see ListKept) stands for all its files.
 	Files, Objects []string
 	// Until is not zero if another copy of the store may need some of the objects: Forget cannot finish before then.
 	// AdoptBucket ends this wait.
 	Until  time.Time
 	Others int64 // size of the other records in the same packs, before compression; they are rewritten
-	// Needs is an amount of disk space that is enough for Forget; often less will do. Space is needed because new packs
-	// are written before the files that they replace are removed, and because the journal continues in another file. A
-	// WarmBudget must have this room too. Free is the space available. Both are 0 if nothing is rewritten.
+	// Needs is an upper bound on the disk space that Forget needs, because new packs are written before the files that
+	// they replace are removed, and the journal continues in a new file. A WarmBudget must leave this much space too.
+	// Free is the space available. Both are 0 if nothing is rewritten.
 	Needs, Free int64
-	// GivesUp are missing records that are not to be forgotten, but whose damaged file is among Files. They count as given
-	// up when that file is removed.
+	// GivesUp lists missing records that are not to be erased, but whose damaged file is among Files. They are marked
+	// as lost when that file is removed: see Store.GiveUp.
 	GivesUp []MissingRecords
 }
 
-// PlanForget says what Store.Forget would do. It finds the stream as Forget does, with the same errors. It changes
-// nothing, and does not ask the bucket. Copies that Forget cannot see are not in the plan either.
+// PlanForget reports what [Store.Forget] would do. It finds the stream as Forget does, with the same errors. It changes
+// nothing and makes no request to the bucket. Copies that Forget cannot reach are not in the plan either.
 //
-// ErrNotFound: there is no such stream, and no sealed file or pack has records of a deleted one. The open hot file may
-// still have some, which Forget removes as well. With ForgetOptions.ID, the plan includes that file.
+// It returns ErrNotFound if there is no such stream, and no sealed file or pack has records of a deleted one. The open
+// journal file may still have some, which Forget erases too. With ForgetOptions.ID, the plan includes that file.
 func (v *View) PlanForget(name string, o ForgetOptions) (ForgetPlan, error) {
 	if err := v.needsDir("a plan to forget"); err != nil {
 		return ForgetPlan{}, err

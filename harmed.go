@@ -143,8 +143,8 @@ func (h *harmed) of(ordinal uint32) (all []Damage) {
 // the store's background work all add to the list. Damaged does not read the damaged files, and there may be more
 // damage: Verify finds all of it.
 //
-// Damage leaves the list when the file or object is removed or replaced, when its records are trimmed or deleted, or
-// when Verify has read everything without finding it again.
+// Damage is dropped from the list when the file or object is removed or replaced, when its records are trimmed or
+// deleted, or when Verify has read everything without finding it again.
 func (s *Store) Damaged() (left []KnownDamage) {
 	s = present(s)
 	places := map[uint32][]PlaceInfo{}
@@ -315,17 +315,17 @@ func (s *Store) doubtObject(pack uint64, key string) {
 	}
 }
 
-// NoteIntact tells the store that everything on the disk has been read since the given time, and everything in the
-// bucket too if cold is true. Damage there that was not found again is removed from the list of Damaged. After
-// Store.Verify this call is not needed.
+// NoteIntact records that everything on the disk has been verified since the given time, and everything in the bucket
+// too if cold is true. Damage there that was not found again is removed from the list of Damaged. After Store.Verify
+// this call is not needed.
 func (s *Store) NoteIntact(since time.Time, cold bool) {
 	s = present(s)
 	s.events.harmed.forget(func(k *harm) bool { return k.Again.Before(since) && (cold || !k.isInBucket()) })
 }
 
-// Mended reports whether damage that was found no longer matters: the file or object was removed, was replaced by an
-// intact one, or was read again and is intact; or the records were trimmed or deleted. Damage that Verify reports can
-// be mended by the time Verify returns, because the store repairs what it can at once.
+// Mended reports whether damage has been repaired or no longer matters: the file or object was removed, was replaced by
+// an intact one, or was read again and is intact; or the records were trimmed or deleted. Damage that Verify reports
+// can be repaired by the time Verify returns, because the store repairs what it can at once.
 //
 // False means that the damage may still exist. Mended does not read the file itself; Verify does.
 func (s *Store) Mended(d Damage) bool {

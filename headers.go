@@ -16,7 +16,7 @@ const (
 	MaxType        = 255      // bytes of a type
 	MaxHeaderName  = 255      // bytes of the name of a header
 	MaxHeaders     = 256      // headers of a record
-	MaxHeaderBytes = 32 << 10 // bytes of all names and values of a record
+	MaxHeaderBytes = 32 << 10 // bytes of all header names and values of a record
 )
 
 // Header is a name and a value that are stored with a record. Both are UTF-8, and both keep their letter case. The name
@@ -33,13 +33,15 @@ func (r Record) Header(name string) string {
 	return ""
 }
 
-// Entry returns the entry that was appended for the record, to append it again. The entry shares the record's memory.
+// Entry returns the entry that was appended for the record, so that it can be appended again. The entry shares the
+// record's memory.
 func (r Record) Entry() Entry {
 	return Entry{Data: r.Data, EventTime: r.EventTime, Type: r.Type, Headers: r.Headers}
 }
 
-// Size is the number of bytes that count against Options.MaxRecord: the data, and the type and the headers as they are
-// stored. A type takes 2 bytes more than its text. A header takes 3 more than its name and value, and 2 for each 255.
+// Size returns the number of bytes that count against Options.MaxRecord: the data, plus the type and headers as stored.
+// A type takes 2 bytes more than its text. A header takes 3 bytes more than its name and value, plus 2 for every 255
+// bytes.
 func (e *Entry) Size() int {
 	n := len(e.Data) + segment.TypeBytes(e.Type)
 	for _, h := range e.Headers {
@@ -48,8 +50,8 @@ func (e *Entry) Size() int {
 	return n
 }
 
-// Check returns the error with which every store refuses the entry's type or headers, or nil. ErrTooLarge: there are
-// more than MaxHeaders, or they have more than MaxHeaderBytes. ErrInvalid: they break another rule of Entry or Header.
+// Check validates the entry's type and headers as every store does. It returns ErrTooLarge if the headers exceed
+// MaxHeaders or MaxHeaderBytes, and ErrInvalid if another rule of Entry or Header is broken.
 func (e *Entry) Check() error {
 	if err := checkLabel("the type", e.Type, MaxType); err != nil {
 		return err
@@ -135,11 +137,11 @@ type TypeSet struct {
 	types *[]string // a pointer, so that ReaderOptions can be compared
 }
 
-// MaxTypes is how many types a reader can ask for.
+// MaxTypes is the largest number of types that a reader can select.
 const MaxTypes = 256
 
-// Types returns the set that selects the records with one of these types. Types are compared exactly, in letter case
-// too. The type "" selects the records that have none. Without any type, the set selects all records.
+// Types returns the set that selects the records with one of these types. The comparison is exact and case-sensitive.
+// The type "" selects the records that have none. Without any type, the set selects all records.
 func Types(types ...string) TypeSet {
 	if len(types) == 0 {
 		return TypeSet{}
@@ -147,7 +149,7 @@ func Types(types ...string) TypeSet {
 	return TypeSet{new(slices.Clone(types))}
 }
 
-// List returns the types that the set was made of, or nil if it selects all records.
+// List returns the types that the set was built from, or nil if it selects all records.
 func (s TypeSet) List() []string {
 	if s.types == nil {
 		return nil
@@ -158,8 +160,8 @@ func (s TypeSet) List() []string {
 // Has reports whether the set selects the records of this type.
 func (s TypeSet) Has(typ string) bool { return s.types == nil || slices.Contains(*s.types, typ) }
 
-// Check returns the ErrInvalid with which every reader refuses the set, or nil: it has more than MaxTypes types, or one
-// that no record can have.
+// Check validates the set as every reader does. It returns ErrInvalid if the set has more than MaxTypes types, or a
+// type that no record can have.
 func (s TypeSet) Check() error {
 	if s.types == nil {
 		return nil

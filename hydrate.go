@@ -17,15 +17,15 @@ import (
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
-// HydrateOptions select what to bring back to the local disk. The zero value is the whole stream.
+// HydrateOptions select what to download to the local disk. The zero value is the whole stream.
 type HydrateOptions struct {
 	From Seq // the first record; 0 is the oldest
 	To   Seq // the last record; 0 is the newest
 
-	// Verify makes Hydrate read the packs that are already on the local disk, and fetch the damaged ones again. Without
-	// Verify, a pack counts as damaged only if the damage was found earlier in this life, or if its file is missing or has
-	// the wrong length. A damaged pack that was never uploaded cannot be fetched. Hydrate then brings back the others and
-	// returns ErrCorrupt, which names that pack or the missing records.
+	// Verify makes Hydrate read the packs that are already on the local disk, and download the damaged ones again.
+	// Without Verify, a pack counts as damaged only if the damage was found since Open, or if its file is missing or
+	// has the wrong length. A damaged pack that was never uploaded cannot be downloaded. Hydrate then downloads the
+	// others and returns ErrCorrupt, naming that pack or the missing records.
 	Verify bool
 
 	// Progress is called by Hydrate, in the calling goroutine, whenever data has arrived. It may be
@@ -33,24 +33,24 @@ type HydrateOptions struct {
 	Progress func(done, total int64)
 }
 
-// TryHydrate brings packs with records From..To of the stream back to the local disk if they are only in the bucket, or
-// damaged on the disk. It returns nil if there are no such packs. Otherwise it returns WouldBlock(Hydration) and
-// fetches them in the background, while the store remains fully usable. Ready is closed when all have arrived or
-// something went wrong; the next call with the same range returns the result.
+// TryHydrate downloads the packs with records From..To of the stream that are only in the bucket, or damaged on the
+// disk. It returns nil if there are none. Otherwise it returns a WouldBlockError with BlockHydration and downloads them
+// in the background, while the store remains fully usable. Ready is closed when all have arrived or the download has
+// failed; the next call with the same range returns the result.
 //
-// A fetched pack is complete and verified before it is read from the disk or replaces a damaged
-// one. Records of other streams in the same packs come with it.
+// A downloaded pack is complete and verified before it is read from the disk or replaces a damaged one. Records of
+// other streams in the same packs come with it.
 //
-// Packs stay within WarmBudget. To make room, packs that the bucket is known to have are removed:
-// first those hydrated earlier, then the oldest. A hydrated pack is also the first to be removed
-// when a newly cut one needs room, but not in its first five minutes.
+// Packs stay within WarmBudget. To free space, packs that the bucket is known to have are evicted: first those hydrated
+// earlier, then the oldest. A hydrated pack is also the first to be evicted when a new pack needs space, but not in its
+// first five minutes.
 //
-// ErrFull: no pack may be removed to make room; use a smaller range, raise WarmBudget, or make sure
-// that packs are uploaded. In a store with many packs, merged ones can be larger than a small
-// WarmBudget; these can only be read from the bucket. ErrUnavailable: the bucket does not answer;
-// packs that have arrived stay. ErrCorrupt: the object differs from what was uploaded in more than one byte.
-// ErrInvalid: the store has no bucket, HotOnly is set, or the range ends before it begins. ErrNotFound,
-// ErrReadOnly, ErrClosed.
+// Besides ErrNotFound, ErrReadOnly and ErrClosed, the errors are:
+//   - ErrFull if no pack may be evicted: use a smaller range, raise WarmBudget, or make sure that packs are uploaded.
+//     Merged packs can be larger than a small WarmBudget, and can then be read only from the bucket.
+//   - ErrUnavailable if the bucket does not respond. Packs that have arrived stay.
+//   - ErrCorrupt if an object differs from what was uploaded in more than one byte.
+//   - ErrInvalid if the store has no bucket, HotOnly is set, or the range ends before it begins.
 func (st *Stream) TryHydrate(o HydrateOptions) error {
 	st, err := st.leading()
 	if err != nil {
@@ -63,9 +63,8 @@ func (st *Stream) TryHydrate(o HydrateOptions) error {
 	return &WouldBlockError{Kind: BlockHydration, mark: w.Done(), target: 1}
 }
 
-// Hydrate does what TryHydrate does, and waits until the packs have arrived. If ctx ends, the
-// request is withdrawn, unless a TryHydrate or another Hydrate has asked for the same range. Packs
-// that have arrived stay.
+// Hydrate is like [Stream.TryHydrate] but waits until the packs have arrived. If ctx ends, the request is withdrawn,
+// unless a TryHydrate or another Hydrate has requested the same range. Packs that have arrived stay.
 func (st *Stream) Hydrate(ctx context.Context, o HydrateOptions) error {
 	if err := streamInTurn(ctx, &st); err != nil {
 		return err
@@ -276,22 +275,22 @@ type EvictReport struct {
 	Kept  []KeptPack // oldest first
 }
 
-// KeptPack is a pack that stayed on the local disk, and the reason.
+// KeptPack names a pack that was not evicted, and the reason.
 type KeptPack struct {
 	ID    uint64
 	Bytes int64
 	Why   string
 }
 
-// Evict removes packs with records From..To of the stream from the local disk if the bucket has
-// them, and returns when that is durable and done. If a pack was uploaded more than an hour ago,
-// the bucket is asked first whether it still has it. The other packs stay, and the report says why.
+// Evict removes the packs with records From..To of the stream from the local disk if the bucket has them, and returns
+// when the removal is complete and durable. For a pack that was uploaded more than an hour ago, it first checks that
+// the bucket still has it. The other packs stay, and the report explains why.
 //
-// Records that are also in a hot file are read from there until it is removed. Records of other streams in the same
+// Records that are also in a journal file are read from there until it is removed. Records of other streams in the same
 // packs are evicted too.
 //
-// ErrFenced: the bucket belongs to another store, so nothing is removed. ErrUnavailable: the bucket
-// cannot be asked. ErrInvalid: the store has no bucket, HotOnly is set, or the range ends before it
+// Evict returns ErrFenced, and removes nothing, if the bucket belongs to another store. It returns ErrUnavailable if
+// the bucket cannot be checked, and ErrInvalid if the store has no bucket, HotOnly is set, or the range ends before it
 // begins.
 func (st *Stream) Evict(ctx context.Context, o EvictOptions) (*EvictReport, error) {
 	if err := streamInTurn(ctx, &st); err != nil {
@@ -309,7 +308,7 @@ func (st *Stream) Evict(ctx context.Context, o EvictOptions) (*EvictReport, erro
 	})
 }
 
-// Evict is Stream.Evict for all packs.
+// Evict is like [Stream.Evict] for all packs.
 func (s *Store) Evict(ctx context.Context) (*EvictReport, error) {
 	if err := inTurn(ctx, &s); err != nil {
 		return nil, err

@@ -11,18 +11,17 @@ import (
 	"github.com/aof2/aof/internal/journal"
 )
 
-// WaitInBucket returns when the bucket has record seq: then no lost disk or machine takes the record back. If the
-// bucket lacks the record, WaitInBucket asks for an upload, which usually takes one put and one look at the bucket.
-// All callers that come meanwhile share the next one.
-// A trimmed or deleted record counts once the bucket knows of that.
+// WaitInBucket waits until record seq is in the bucket, where it survives the loss of the disk or the machine. If
+// necessary it starts an upload, which usually needs one write to the bucket and one check. Callers that arrive during
+// an upload share the next one. A trimmed or deleted record counts as uploaded once the trim or deletion is.
 //
-// The bucket then has the earlier records of the stream too, except those that are missing: see [Store.Missing]. If the
-// disk fails to read an earlier record for its upload, WaitInBucket returns that error.
+// The bucket then has the earlier records of the stream too, except those that are missing: see [Store.Missing]. If an
+// earlier record cannot be read from the disk for its upload, WaitInBucket returns that error.
 //
-// While the bucket is unreachable, WaitInBucket goes on waiting. If the wait ends early, the error is an
-// *UnsettledError, whose Durable says whether the record is durable on this disk. It wraps the reason: the error of
-// ctx, ErrFenced, ErrReadOnly, ErrClosed, or ErrCorrupt if the record was damaged before it reached the bucket.
-// ErrInvalid: the store has no bucket, or no such record has been accepted.
+// While the bucket is unreachable, WaitInBucket keeps waiting. If the wait ends early, the error is an *UnsettledError,
+// whose Durable field reports whether the record is durable on this disk. It wraps the reason: the error of ctx,
+// ErrFenced, ErrReadOnly, ErrClosed, or ErrCorrupt if the record was damaged before it reached the bucket. WaitInBucket
+// returns ErrInvalid if the store has no bucket, or no such record has been accepted.
 func (st *Stream) WaitInBucket(ctx context.Context, seq Seq) error {
 	if st = st.present(); st.store.follower != nil {
 		if err := st.WaitDurable(ctx, seq); err != nil || !st.store.follower.emptied() {
@@ -43,9 +42,9 @@ func (st *Stream) WaitInBucket(ctx context.Context, seq Seq) error {
 	return nil
 }
 
-// InBucket returns the newest record for which WaitInBucket would return at once, 0 for none. That is 0 too once the
-// bucket is found to have been emptied. The first call after Open asks the bucket, and fails with ErrUnavailable if it
-// does not answer. ErrInvalid: the store has no bucket.
+// InBucket returns the newest record for which WaitInBucket would return at once. It returns 0 if there is none, or
+// once the bucket is found to have been emptied. The first call after Open reads the bucket, and fails with
+// ErrUnavailable if it does not respond. InBucket returns ErrInvalid if the store has no bucket.
 func (st *Stream) InBucket(ctx context.Context) (Seq, error) {
 	if st = st.present(); st.store.follower != nil {
 		if st.store.follower.emptied() {

@@ -6,7 +6,7 @@ import "time"
 // the only constant whose value can change in a later version, and it only grows.
 const FormatVersion = 3
 
-// Seq numbers the records of one stream: 1, 2, 3 and so on. 0 means none.
+// Seq is the sequence number of a record in its stream: 1, 2, 3 and so on. 0 means none.
 type Seq uint64
 
 // Record is one record as a Reader returns it.
@@ -17,13 +17,13 @@ type Record struct {
 	// from Stream.Read may be kept.
 	Data []byte
 
-	EventTime time.Time // the time the appender gave; the zero Time if none
+	EventTime time.Time // the time that the writer supplied; the zero Time if none
 
 	// Type and Headers are those of the Entry. They may be kept, whichever reader returned the record.
 	Type    string
 	Headers []Header
 
-	Commit CommitRef // zero unless the record is of a Commit of several records
+	Commit CommitRef // zero unless the record belongs to a Commit of several records
 
 	after *place // nil if it is not from Read
 }
@@ -32,25 +32,26 @@ type Record struct {
 // been accepted and not trimmed; records First..Durable can be read.
 type Bounds struct {
 	First   Seq // the oldest record, or Next if there is none
-	Durable Seq // the newest record that has been synced, or First-1 if there is none
+	Durable Seq // the newest record that has been fsynced, or First-1 if there is none
 	Next    Seq // the seq that the next accepted record will get
 }
 
 // StreamInfo describes a stream.
 type StreamInfo struct {
 	Name string
-	// ID differs from that of every earlier stream of the store, even one with the same name. But a store that was put
-	// back to an older state, as from a backup, assigns the later ids again. Name and Created tell such streams apart.
+	// ID differs from that of every earlier stream of the store, even one with the same name. However, a store that was
+	// restored to an older state, as from a backup, assigns the later ids again. Name and Created distinguish such
+	// streams.
 	ID      uint32
 	Created time.Time
 	Bounds  Bounds
-	// Bytes is the size of the stream's frames in hot files, with headers. Trimmed records count
-	// until their file is removed.
+	// Bytes is the size of the stream's frames (stored batches) in journal files, with their headers. Trimmed records
+	// count until their file is removed.
 	Bytes int64
-	Runs  int // hot files that hold records of the stream
+	Runs  int // journal files that hold records of the stream
 
-	// WarmBytes is the size of the stream's segments in packs, before compression. Records that are
-	// in a hot file as well count in both.
+	// WarmBytes is the size of the stream's segments in packs, before compression. Records that are in a journal file
+	// as well count in both.
 	WarmBytes int64
 	Segments  int   // the number of those segments
 	ColdBytes int64 // the part of WarmBytes that is only in the bucket
@@ -60,25 +61,25 @@ type StreamInfo struct {
 
 	Metadata []byte
 
-	Missing uint64 // durable records that no copy has: see Store.Missing
+	Missing uint64 // durable records of which no intact copy exists: see Store.Missing
 }
 
-// Records is the number of durable records, without those that are missing.
+// Records returns the number of durable records, excluding those that are missing.
 func (i StreamInfo) Records() uint64 { return uint64(i.Bounds.Durable+1-i.Bounds.First) - i.Missing }
 
-// FileState is a stage in the life of a hot file.
+// FileState is the state of a journal file.
 type FileState string
 
-// The states of a hot file, in the order of its life.
+// The states of a journal file, in the order in which it passes through them.
 const (
 	FilePrepared FileState = "prepared" // empty and ready for use
 	FileOpen     FileState = "open"     // being appended to
-	FileRolled   FileState = "rolled"   // complete, but without its run index yet
-	FileSealed   FileState = "sealed"   // immutable, with run index and footer
+	FileRolled   FileState = "rolled"   // complete, but not indexed yet
+	FileSealed   FileState = "sealed"   // immutable, with index and footer
 	FileMissing  FileState = "missing"  // absent, or not the file it should be
 )
 
-// FileInfo describes a hot file.
+// FileInfo describes a journal file.
 type FileInfo struct {
 	ID        uint64
 	Path      string // relative to the store's directory
@@ -88,11 +89,11 @@ type FileInfo struct {
 	Runs      []RunInfo
 }
 
-// PackInfo describes a pack: a compressed file of segments, one after the other.
+// PackInfo describes a pack: a compressed file of segments, each of which holds consecutive records of one stream.
 type PackInfo struct {
 	ID         uint64
 	Path       string // relative to the store's directory
-	File       uint64 // the hot file it was cut from; the newest one if packs were merged
+	File       uint64 // the journal file it was compressed from; the newest one if packs were merged
 	OldestFile uint64 // the oldest such file: File, unless packs were merged
 	Bytes      int64  // size of the file
 	DataBytes  int64  // size of the segments before compression
@@ -101,12 +102,12 @@ type PackInfo struct {
 	Key        string // of its object in the bucket; "" if there is none
 	Runs       []RunInfo
 
-	// DeadSince is when the first of the pack's dead records was deleted or trimmed; zero if it holds none. Once
+	// DeadSince is when the first of the pack's unreadable records was deleted or trimmed; zero if it holds none. Once
 	// DeletedAge has passed since then, the pack is rewritten without them.
 	DeadSince time.Time
 }
 
-// RunInfo describes the records of one stream in one file.
+// RunInfo describes a run: the records of one stream in one file.
 type RunInfo struct {
 	Stream      string // "" for a deleted stream
 	ID          uint32
@@ -114,29 +115,29 @@ type RunInfo struct {
 	Bytes       int64
 }
 
-// Recovery says what Open or Inspect found, and what was done about it.
+// Recovery describes what Open or Inspect found, and what was done about it.
 type Recovery struct {
-	Clean    bool     // the previous life of the store ended with Close; false for a Fresh or restored store
+	Clean    bool     // the store was last shut down with Close; false for a Fresh or restored store
 	Fresh    bool     // there was no store in the directory
 	Snapshot string   // the catalog snapshot that was used; "" if none
-	Replayed int      // decisions read from the journal after that snapshot
+	Replayed int      // metadata changes read from the journal after that snapshot
 	Scanned  int64    // bytes of unsealed files that were read
 	TailFile string   // the file in which the journal ends
 	TailEnd  int64    // the offset at which it ends
 	Torn     int64    // bytes after that end which were written but never acknowledged
-	Damage   []Damage // acknowledged bytes that were read and do not verify; Verify reads everything
-	Notes    []string // anything else worth knowing, one sentence each
+	Damage   []Damage // acknowledged bytes that were read and found damaged; Verify reads everything
+	Notes    []string // other observations, one sentence each
 	Steps    []string // how Open arrived at this, one sentence each, for troubleshooting
 	ReadOnly error    // why the store accepts no appends, or nil
-	Backup   bool     // the store is a backup that has had no bucket of its own; it knows only the original's
+	Backup   bool     // the store is a backup that has never had its own bucket; it knows only the original's
 }
 
-// Damage is an exact range of bytes that does not verify.
+// Damage is an exact range of bytes that fails verification.
 type Damage struct {
 	File    string // relative to the store's directory
 	Offset  int64
 	Length  int64
-	Stream  string // "" if it is not known whose bytes these were
+	Stream  string // "" if the stream of these bytes is not known
 	First   Seq    // 0 if the records are not known
 	Last    Seq
 	Problem string
@@ -146,10 +147,10 @@ type Damage struct {
 type VerifyOptions struct {
 	Streams  []string                // only these streams; nil verifies everything, including the bytes between records
 	Cold     bool                    // also read the packs that are in the bucket
-	Progress func(done, total int64) // called now and then with byte counts; may be nil
+	Progress func(done, total int64) // called periodically with byte counts; may be nil
 }
 
-// Report says what a verification read and what did not verify.
+// Report describes what a verification read, and the damage that it found.
 type Report struct {
 	Files   int    // journal files
 	Packs   int    // on the disk and, with VerifyOptions.Cold, in the bucket
@@ -166,144 +167,144 @@ type EventKind string
 // The events of a store.
 const (
 	EventRecovered EventKind = "recovered" // Open found an unclean end, or damage
-	EventPrepared  EventKind = "prepared"  // a hot file is ready for appends
-	EventRolled    EventKind = "rolled"    // a hot file is complete and the next one is open
-	EventSealed    EventKind = "sealed"    // a hot file has its run index and is immutable
-	EventRecycled  EventKind = "recycled"  // a hot file was taken out of use: it is not needed, or is cut into a pack
-	EventCut       EventKind = "cut"       // the records of a sealed hot file are in a pack as well
-	EventMerged    EventKind = "merged"    // packs were merged into one, or a pack was rewritten without its dead records
-	EventDropped   EventKind = "dropped"   // a pack with nothing needed in it was removed
-	EventProbed    EventKind = "probed"    // the bucket was tested, before this life's first change to it
-	EventTaken     EventKind = "taken"     // the bucket was claimed, before this life's first change to it
-	EventMoved     EventKind = "moved"     // the store was last used elsewhere; objects that another copy may need stay
-	EventUploaded  EventKind = "uploaded"  // a pack is in the bucket as well
+	EventPrepared  EventKind = "prepared"  // a journal file is ready for appends
+	EventRolled    EventKind = "rolled"    // a journal file is complete and the next one is open
+	EventSealed    EventKind = "sealed"    // a journal file has been indexed and is immutable
+	EventRecycled  EventKind = "recycled"  // a journal file was retired: it is not needed, or a pack has its records
+	EventCut       EventKind = "cut"       // a sealed journal file was compressed into a pack
+	EventMerged    EventKind = "merged"    // packs were merged, or a pack was rewritten without its deleted records
+	EventDropped   EventKind = "dropped"   // a pack without any needed record was removed
+	EventProbed    EventKind = "probed"    // the bucket was tested, before the first change to it since Open
+	EventTaken     EventKind = "taken"     // the bucket was claimed, before the first change to it since Open
+	EventMoved     EventKind = "moved"     // the store was last used elsewhere; objects that a copy may need stay
+	EventUploaded  EventKind = "uploaded"  // a pack was uploaded to the bucket
 	EventEvicted   EventKind = "evicted"   // a pack was removed from the disk and is only in the bucket
-	EventHydrated  EventKind = "hydrated"  // a pack was brought back to the disk
+	EventHydrated  EventKind = "hydrated"  // a pack was downloaded to the disk
 	EventErased    EventKind = "erased"    // the object of a dropped pack was deleted
 	EventFenced    EventKind = "fenced"    // the bucket belongs to another store; this one no longer changes it
-	EventWaiting   EventKind = "waiting"   // Open waits for this machine's turn; Detail says for which machine
-	EventTookOver  EventKind = "took-over" // this machine has taken over from another
-	EventLapsed    EventKind = "lapsed"    // the lease has run out, and appends wait for the bucket
-	EventRenewed   EventKind = "renewed"   // the lease holds again
-	EventKept      EventKind = "kept"      // a takeover took back records or decisions of this machine: see ListKept
+	EventWaiting   EventKind = "waiting"   // Open is waiting to become the leader; Detail names the current one
+	EventTookOver  EventKind = "took-over" // this machine has become the leader in a failover or handover
+	EventLapsed    EventKind = "lapsed"    // the lease has expired, and appends wait for the bucket
+	EventRenewed   EventKind = "renewed"   // an expired lease has been renewed
+	EventKept      EventKind = "kept"      // a failover rolled back records or metadata changes here: see ListKept
 	EventSnapshot  EventKind = "snapshot"  // a catalog snapshot was written
-	EventPoisoned  EventKind = "poisoned"  // a write or sync failed; unacknowledged records move to a new file
+	EventPoisoned  EventKind = "poisoned"  // a write or fsync failed; unacknowledged records move to a new file
 	EventReadOnly  EventKind = "read-only" // the store accepts no more appends
 	EventFailed    EventKind = "failed"    // background work failed and will be retried
-	EventDamage    EventKind = "damage"    // data does not verify, or an object is not what was uploaded; reported once
-	EventLifecycle EventKind = "lifecycle" // a rule of the bucket deletes or archives objects that the store needs
-	EventUpgraded  EventKind = "upgraded"  // the store was changed in a newer format, which earlier versions refuse
+	EventDamage    EventKind = "damage"    // data is damaged, or an object is not what was uploaded; reported once
+	EventLifecycle EventKind = "lifecycle" // a bucket lifecycle rule deletes or archives objects that are needed
+	EventUpgraded  EventKind = "upgraded"  // the store now uses a newer format, which earlier versions refuse
 	EventClock     EventKind = "clock"     // the wall clock went back by ten seconds or more
 	EventExpired   EventKind = "expired"   // records beyond their streams' limits were trimmed
-	EventHeld      EventKind = "held"      // too many records became due by age at once; they stay until confirmed
+	EventHeld      EventKind = "held"      // too many records expired by age at once; they stay until confirmed
 	EventCreated   EventKind = "created"   // a stream was created
 	EventDeleted   EventKind = "deleted"   // a stream was deleted
 )
 
-// Event is something that the store did or came across.
+// Event describes something that the store did or detected.
 type Event struct {
 	Kind   EventKind
 	Time   time.Time // when it happened; for EventCreated the StreamInfo.Created of the stream
-	File   uint64    // the hot file it is about; 0 if none
-	Pack   uint64    // the pack it is about; 0 if none
+	File   uint64    // the journal file concerned; 0 if none
+	Pack   uint64    // the pack concerned; 0 if none
 	Detail string
 	Err    error
 
-	Stream   string // the stream that was created or deleted; "" if it is about none
+	Stream   string // the stream that was created or deleted; "" if none
 	StreamID uint32 // its StreamInfo.ID
 }
 
-// Stats are a store's counters since Open and its present sizes. HotBytes and WarmBytes are allocated bytes, as the
+// Stats are a store's counters since Open and its current sizes. HotBytes and WarmBytes are allocated bytes, as the
 // file system counts them; each file counts with at least its size.
 type Stats struct {
 	Streams   int
-	Files     int   // hot files, including prepared ones
+	Files     int   // journal files, including prepared ones
 	FileBytes int64 // their size
-	HotBytes  int64 // taken in the directory by everything except packs; HotBudget limits it
-	HotBudget int64 // the limit; 0 if there is only that of the disk
-	// HotNeeded is the part of HotBytes in files with records that are in no pack. Most of the rest is freed when its
-	// space is needed.
+	HotBytes  int64 // used in the directory by everything except packs; HotBudget limits it
+	HotBudget int64 // 0 if only the disk is the limit
+	// HotNeeded is the part of HotBytes in files with records that are not in a pack yet. Most of the rest is freed
+	// when its space is needed.
 	HotNeeded int64
-	// HotSpare is how much of HotBudget, or else of the disk, must be free for another hot file. With less, appends soon
-	// fail.
+	// HotSpare is how much of HotBudget, or else of the disk, must be free for another journal file. With less, appends
+	// soon fail.
 	HotSpare   int64
 	Packs      int    // on the disk or in the bucket
 	ColdPacks  int    // those of Packs that are in the bucket
 	ColdBytes  int64  // size of their objects
-	WarmBytes  int64  // taken by packs on the disk; WarmBudget limits it
-	WarmBudget int64  // the limit; 0 if there is only that of the disk
-	WarmNeeded int64  // the part of WarmBytes in packs that the bucket lacks; the rest is freed when needed
+	WarmBytes  int64  // used by packs on the disk; WarmBudget limits it
+	WarmBudget int64  // 0 if only the disk is the limit
+	WarmNeeded int64  // the part of WarmBytes that is not yet uploaded; the rest is freed when needed
 	Appends    uint64 // batches accepted
 	Records    uint64 // records accepted
 	Bytes      uint64 // bytes of frames accepted
-	Rounds     uint64 // groups of frames written together
-	Syncs      uint64 // syncs of hot files for those groups
+	Rounds     uint64 // group commits: groups of frames written together
+	Syncs      uint64 // fsyncs of journal files for those groups
 	Unflushed  int64  // bytes accepted and not yet durable
 	Sealed     uint64
 	Recycled   uint64
-	Cut        uint64 // hot files whose records were cut into packs
+	Cut        uint64 // journal files compressed into packs
 	Merged     uint64 // packs written to replace others
 	Dropped    uint64 // packs removed because nothing in them was needed
 	Uploaded   uint64 // packs uploaded
 	Bucket     bool   // whether packs are uploaded at all
 	OnlyHere   OnlyHere
-	// UploadErr says why packs are not being uploaded at present, or why uploaded ones cannot be
-	// evicted; nil if nothing prevents it.
+	// UploadErr is the error that currently prevents packs from being uploaded or evicted, or nil.
 	UploadErr error
-	// ReadErr and ListErr say why the last attempt to read or list the bucket failed; they are kept for an hour. EraseErr
-	// says why objects that are no longer needed have not been erased. Each is nil once a request of its own kind has
-	// succeeded.
+	// ReadErr and ListErr are the errors of the last attempt to read or list the bucket, and are kept for an hour.
+	// EraseErr is the error that prevents obsolete objects from being deleted. Each becomes nil once a request of the
+	// same kind has succeeded.
 	ReadErr, ListErr, EraseErr error
 	// BucketSeen is when the bucket last proved to be reachable and to belong to this store; zero if it has not since
-	// Open. While nothing is uploaded, only CheckBucket asks the bucket.
+	// Open. While nothing is uploaded, only CheckBucket contacts the bucket.
 	BucketSeen time.Time
 	Evicted    uint64 // packs removed from the disk that are in the bucket
 	Erased     uint64 // objects of dropped packs deleted
-	Hydrated   uint64 // packs brought back to the disk
+	Hydrated   uint64 // packs downloaded to the disk
 	Snapshots  uint64
 	Poisoned   uint64
 	Damage     int                  // entries that Store.Damaged lists now, except for failed writes
-	Events     map[EventKind]uint64 // how many there were of each kind
+	Events     map[EventKind]uint64 // the number of events of each kind
 
 	Expired       uint64         // records trimmed because of their streams' limits
 	ExpiredBytes  int64          // their size, as Retention.MaxBytes counts it
 	RetentionHeld *RetentionHeld // records that are due but held back; nil if there are none
-	// Backup is true if the store is a backup that has no bucket of its own and has had no confirmed run of retention.
+	// Backup reports that the store is a backup without its own bucket, and has had no confirmed retention run.
 	Backup bool
 
-	Prepared   uint64 // hot files prepared
-	Reused     uint64 // those made from recycled files, which sync faster
+	Prepared   uint64 // journal files prepared
+	Reused     uint64 // those made from recycled files, which fsync faster
 	WouldBlock map[BlockKind]uint64
-	Waiting    int      // appends waiting for room now
-	Pinned     []string // up to eight streams that keep room from being freed: see FullError
+	Waiting    int      // appends that are blocked by backpressure now
+	Pinned     []string // up to eight streams that keep space from being freed: see FullError
 
 	Queues     Queues // pending background work
-	Turns      uint64 // how often the coordinator looked for work; it does not while the store is idle
-	MoverTurns uint64 // the same for the mover, which works on the bucket
+	Turns      uint64 // iterations of the background workers; constant while the store is idle
+	MoverTurns uint64 // the same for the workers that access the bucket
 
 	// Distributions since Open, times in nanoseconds.
 	AppendTime  Histogram // durable appends and waits for durability, from call to return
-	WriteTime   Histogram // writing a round
-	SyncTime    Histogram // syncing it
+	WriteTime   Histogram // writing a group commit
+	SyncTime    Histogram // its fsync
 	RoundBytes  Histogram // bytes written at once
-	PrepareTime Histogram // preparing a hot file
-	UploadTime  Histogram // uploading a pack, from the decision to begin to the one that records it
-	HydrateTime Histogram // bringing a pack back, from the first request to the decision that records it
-	CutTime     Histogram // cutting a hot file into a pack, including pauses for appends
-	// MergeTime is for merging packs, including the preparation and failed attempts. Of a merge in the bucket, only its
-	// start and end count.
+	PrepareTime Histogram // preparing a journal file
+	UploadTime  Histogram // uploading a pack, from when its start is recorded until its completion is
+	HydrateTime Histogram // downloading a pack, from the first request until its completion is recorded
+	CutTime     Histogram // compressing a journal file into a pack, including pauses for appends
+	// MergeTime covers merging packs, including preparation and failed attempts. For a merge in the bucket, only its
+	// start and end are counted.
 	MergeTime    Histogram
-	SealTime     Histogram // hashing and sealing a hot file, including pauses for appends
+	SealTime     Histogram // hashing and sealing a journal file, including pauses for appends
 	SnapshotTime Histogram // writing a catalog snapshot
-	RecycleTime  Histogram // taking a hot file without needed records out of use
+	RecycleTime  Histogram // retiring a journal file that has no needed records
 
-	// How long appends waited for room, whether they were accepted in the end or not. Each append counts once, under the
-	// last reason for which it waited. An append that is queued behind another has the other one's reason.
-	AdmissionTime Histogram // room in the budget or on the disk
-	RolloverTime  Histogram // the next hot file to be ready
+	// How long appends were blocked by backpressure, whether they were accepted in the end or not. Each append counts
+	// once, under the last reason for which it waited. An append that is queued behind another has the other one's
+	// reason.
+	AdmissionTime Histogram // space in the budget or on the disk
+	RolloverTime  Histogram // the next journal file to be ready
 	FlushTime     Histogram // accepted bytes to become durable
 
-	// PauseTime is how long the store paused between rounds, to slow appends down to the speed of cutting
-	// when room ran short. Each pause counts once, however many appends waited in it.
+	// PauseTime is how long the store paused between group commits, to slow appends to the speed of compression when
+	// space ran short. Each pause counts once, however many appends it delayed.
 	PauseTime Histogram
 }

@@ -13,42 +13,43 @@ import (
 	"github.com/aof2/aof/internal/kept"
 )
 
-// Kept is what a machine had alone when another took its bucket over. The records are in an ordinary store without a
-// bucket, in their order and in streams of the same names: read them with Inspect. A record without an event time has
-// got its original time as one. Only a person deletes the directory.
+// Kept describes rolled-back records: those that this machine had not uploaded when another took over its bucket. They
+// are saved in an ordinary store without a bucket, in their original order and in streams of the same names; read them
+// with [Inspect]. A record that had no event time has its original time as one. The directory is never deleted
+// automatically.
 type Kept struct {
 	Dir     string    // of that store, relative to the directory that ListKept was given
-	Since   time.Time // when the machine found that it had lost its turn
-	To      string    // the machine that had the turn then; "" if it is not known
+	Since   time.Time // when the machine detected that it was no longer the leader
+	To      string    // the leader at that time; "" if it is not known
 	Records uint64
-	Bytes   int64 // taken on the disk; no budget counts them
+	Bytes   int64 // disk space used, which counts against no budget
 	Streams []KeptStream
 	// Damaged are files of the former store that may hold more records, but could not be read. They are relative to the
 	// same directory as Dir.
 	Damaged []string
-	Problem string // why this description may be incomplete; "" if it is whole
+	Problem string // why this description may be incomplete; "" if it is complete
 }
 
-// KeptStream is a stream of which a takeover took back records or decisions. A name is listed twice if a stream was
-// deleted and another was created under its name.
+// KeptStream describes a stream whose records or metadata changes were rolled back by a failover. A name is listed
+// twice if a stream was deleted and another was created under its name.
 type KeptStream struct {
 	Name        string
 	Records     uint64
-	First, Last Seq    // the seqs that the first and the last record had; other records may have them now
-	Unreadable  uint64 // records that may have been only here, and are damaged
+	First, Last Seq    // the original seqs of the first and last record; other records may have them now
+	Unreadable  uint64 // damaged records that may not have been uploaded
 
 	Created bool // the stream was created here, and the other machine did not know of it
-	// Deleted says that the stream was deleted or forgotten here, and is back with its records. Delete it again.
+	// Deleted reports that the stream's deletion or erasure was rolled back, so its records are back. Delete it again.
 	Deleted bool
-	// TrimmedBefore is not 0 if the stream was trimmed or forgotten up to this seq here, and older records are back.
+	// TrimmedBefore, if not 0, is the seq of a trim or erasure that was rolled back, so older records are back.
 	TrimmedBefore Seq
-	Limited       bool       // the stream had other limits here: Retention
+	Limited       bool       // a change of the stream's limits to Retention was rolled back
 	Retention     *Retention // with Limited, nil means those of the store
 }
 
-// ListKept describes what is kept in a directory, the oldest first. It takes no lock and writes nothing, so it works
-// beside an open store, and in the directory of a follower. Of the options it uses only FS. If nothing is kept, it
-// costs one look at the directory. ErrNotFound: there is no such directory.
+// ListKept describes the rolled-back records in a directory, oldest first. It takes no lock and writes nothing, so it
+// works while the store is open, and in the directory of a follower. It uses only FS from opts. If there are no such
+// records, it reads the directory once. It returns ErrNotFound if the directory does not exist.
 func ListKept(ctx context.Context, dir string, opts *Options) ([]Kept, error) {
 	var fsy fsys.FS
 	if opts != nil {

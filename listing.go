@@ -14,12 +14,12 @@ import (
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
-// Streams lists the streams, sorted by name. The names are taken when the loop begins, and each StreamInfo when the
+// Streams lists the streams, sorted by name. The names are collected when the loop begins, and each StreamInfo when the
 // loop reaches its stream.
 func (s *Store) Streams() iter.Seq2[string, StreamInfo] { return s.StreamsAfter("") }
 
-// StreamsAfter is Streams for the streams whose names sort after name. No stream of that name needs to exist. Use it to
-// show a list page by page.
+// StreamsAfter is like Streams for the streams whose names sort after name. No stream of that name needs to exist. Use
+// it to show a list page by page.
 func (s *Store) StreamsAfter(name string) iter.Seq2[string, StreamInfo] {
 	return func(yield func(string, StreamInfo) bool) {
 		s := present(s)
@@ -52,9 +52,9 @@ func (s *Store) StreamNames(prefix string) (names []string) {
 	return names
 }
 
-// FilesAfter lists the hot files with an id above id that existed when the loop began, oldest first. Unlike Files, it
-// leaves out which records they hold, because that needs a look at every stream. Stream.Places gives this information
-// for one stream.
+// FilesAfter lists the journal files with an id above id that existed when the loop began, oldest first. Unlike Files,
+// it leaves out which records they hold, because that requires visiting every stream. Stream.Places gives this
+// information for one stream.
 func (s *Store) FilesAfter(id uint64) iter.Seq[FileInfo] {
 	return func(yield func(FileInfo) bool) {
 		for _, f := range present(s).journal.Files() {
@@ -73,7 +73,7 @@ func (s *Store) FilesAfter(id uint64) iter.Seq[FileInfo] {
 }
 
 // PacksAfter lists the packs with an id above id that existed when the loop began, in the order of their ids. Unlike
-// Packs, it looks at one pack at a time, and leaves out which records they hold. Use it to show a list page by page.
+// Packs, it examines one pack at a time, and leaves out which records they hold. Use it to show a list page by page.
 func (s *Store) PacksAfter(id uint64) iter.Seq[PackInfo] {
 	return func(yield func(PackInfo) bool) {
 		s := present(s)

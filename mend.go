@@ -26,33 +26,34 @@ import (
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
-// MendReport says what became of damaged files.
+// MendReport is the result of a repair by [Store.Mend].
 type MendReport struct {
 	Mended  []string // files that were replaced, relative to the store's directory
-	Damaged []string // files that still lack records and have no intact copy in the backup; objects still damaged
-	Found   uint64   // records that were missing and are back
-	// Uploaded are the keys of objects that were damaged, and whose records the bucket has again.
+	Damaged []string // files that still lack records and are not intact in the backup; objects still damaged
+	Found   uint64   // missing records that were recovered
+	// Uploaded lists the keys of damaged objects whose records have been uploaded again.
 	Uploaded []string
-	// UploadErr is why the bucket may lack what was mended, until an upload succeeds.
+	// UploadErr, if not nil, is why the bucket may lack the repairs until an upload succeeds.
 	UploadErr error
 }
 
-// Mend verifies the store, and replaces each damaged file by its copy in a backup, which [Inspect] has opened. A
-// complete file never changes, so every later backup has the same bytes. A copy with other bytes is not taken.
-// Records that are still missing are then taken from other files of the backup, also records that were given up. Mend
-// waits until these records are in packs and in the bucket, and until damaged objects are put again. Without a
-// backup, Mend only finds out which records are missing. Missing lists them afterwards.
+// Mend repairs the store. It verifies the store, and replaces each damaged file with its copy in a backup that
+// [Inspect] has opened. A complete file never changes, so every later backup has the same bytes; a copy that differs is
+// not used. Records that are still missing, including those marked as lost, are then recovered from other files of the
+// backup. Mend waits until these records are in packs and in the bucket, and until damaged objects have been uploaded
+// again. Without a backup, it only determines which records are missing; [Store.Missing] then lists them.
 //
-// The options are those of the verification: with Cold, it finds damaged objects too. The error is ErrInvalid if the
-// backup is of another store, and ErrReadOnly if the store still accepts no appends. A damaged snapshot is replaced.
+// The options apply to the verification: with Cold, it finds damaged objects too. Mend returns ErrInvalid if the backup
+// is of another store, and ErrReadOnly if the store still accepts no appends. A damaged snapshot is replaced.
 //
-// A single changed byte in a pack or its object is undone. One with more damage counts as lost if it has no other copy.
-// An object that is gone may have been moved, so a backup replaces it only if it has all its records; otherwise Damaged
-// lists it. Without a backup it counts as lost: if it was moved, or the bucket keeps versions, put it back first. One
-// that an incomplete restore did not find can be put back until its records are given up, or a backup has some of them.
+// A single changed byte in a pack or its object is corrected. A pack with more damage counts as lost if it has no other
+// copy. A missing object may only have been moved, so a backup replaces it only if the backup has all its records;
+// otherwise MendReport.Damaged lists it. Without a backup it counts as lost, so if it was moved, or the bucket keeps
+// versions, put it back first. An object that an incomplete restore did not find can be put back until its records are
+// marked as lost or some are recovered from a backup.
 //
-// No object counts as lost in a bucket that the store refuses. Mend then ends with the error of Upload: ErrFenced, or
-// a *MissingError for an incomplete copy of the bucket. The files on the disk have been replaced by then.
+// If the store refuses the bucket, no object counts as lost. Mend then replaces the files on the disk and returns the
+// error of [Store.Upload]: ErrFenced, or a *MissingError for an incomplete copy of the bucket.
 func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendReport, error) {
 	if err := inTurn(ctx, &s); err != nil {
 		return nil, err

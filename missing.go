@@ -12,18 +12,18 @@ import (
 	"github.com/aof2/aof/internal/read"
 )
 
-// MissingRecords are durable records of a stream that no copy has, neither on the disk nor in the bucket. They were
-// damaged before there was a second copy, or lost with a disk. Reading them is ErrCorrupt.
+// MissingRecords are durable records of a stream that have no intact copy on the disk or in the bucket. They were
+// damaged before a second copy existed, or lost with a disk. Reading them returns ErrCorrupt.
 type MissingRecords struct {
 	Stream      string
 	ID          uint32 // StreamInfo.ID
 	First, Last Seq
 	File        string // the damaged file that is kept for them, relative to the store's directory; "" for none
-	GivenUp     bool   // somebody has said that they are not looked for any more, see Store.GiveUp
+	GivenUp     bool   // the records have been marked as lost: see Store.GiveUp
 }
 
-// Missing lists the records that are missing, by stream. It leaves out damaged records that have another copy. It
-// also leaves out damage that no read has met yet: Verify finds that.
+// Missing lists the missing records, by stream. It omits damaged records that have an intact copy, and damage that no
+// read has detected yet; Verify finds that.
 func (s *Store) Missing() []MissingRecords { return missingIn(present(s).ledger) }
 
 // Missing lists the records that are missing, as Store.Missing does.
@@ -66,9 +66,9 @@ func missingAt(cat *catalog.Catalog, ranges []catalog.Range, file string) (missi
 	return missing
 }
 
-// GiveUp ends the search for some of the records that Missing lists. From then on Verify and monitoring do not count
-// them as damage, and the damaged file may be removed. Reading them stays ErrCorrupt, unless Mend finds them in a
-// backup after all. Records that are not missing stay as they are. Upload waits until the bucket knows of it.
+// GiveUp marks records that Missing lists as lost. Verify and monitoring then no longer count them as damage, and the
+// damaged file may be removed. Reading them still returns ErrCorrupt, unless Mend later finds them in a backup. Records
+// that are not missing are unaffected. Call [Store.Upload] to wait until the change is in the bucket.
 func (s *Store) GiveUp(ctx context.Context, records []MissingRecords) error {
 	if err := inTurn(ctx, &s); err != nil {
 		return err

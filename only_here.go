@@ -8,17 +8,17 @@ import (
 	"github.com/aof2/aof/internal/read"
 )
 
-// OnlyHere describes the records that the bucket lacks, and that would be lost with the disk. Without a bucket, these
-// are all records. An uploaded record counts until a restore would bring it back.
+// OnlyHere describes the upload backlog: the records that are not yet in the bucket, and would be lost with the disk.
+// Without a bucket, these are all records. A record counts until a restore would recover it.
 type OnlyHere struct {
 	Records uint64 // durable records that have not been trimmed or deleted
-	// Bytes is the size of their frames before compression; in a pack, 4 KiB more for each stream. Trimmed records count
-	// as long as the file or pack has later records of their stream. If the tail has some records of a file, the size of
-	// the others is an estimate.
+	// Bytes is the size of their frames before compression; in a pack, 4 KiB more for each stream. Trimmed records
+	// count as long as the file or pack has later records of their stream. If the journal tail in the bucket has some
+	// records of a file, the size of the others is an estimate.
 	Bytes int64
 	// Oldest is the age of the oldest record. If records before it have been trimmed, or the store has been closed
-	// meanwhile, it can be off by the time that passed while one hot file was filled. In a merged pack, it can be off by
-	// that time for each pack that was merged into it.
+	// meanwhile, it can be off by the time that passed while one journal file was filled. In a merged pack, it can be
+	// off by that time for each pack that was merged into it.
 	Oldest time.Duration
 }
 

@@ -16,17 +16,17 @@ import (
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
-// Open opens the store in dir, and creates directory and store if they do not exist, unless
-// Options.MustExist is set. It holds the directory's lock until the store is closed.
+// Open opens the store in dir, creating the directory and the store if they do not exist, unless Options.MustExist is
+// set. It holds the directory's lock until the store is closed.
 //
-// Opening reads the end of the journal, not its history, and writes to a hot file only to repair
-// one changed byte at its start. Damaged records do not prevent it: see Recovery.
+// Open reads only the end of the journal, and writes to a journal file only to repair one changed byte at its start.
+// Damaged records do not prevent it from succeeding: see [Recovery].
 //
-// With a Lease, Open returns when it is this machine's turn, and holds the lock while it waits: see [Turn].
+// With a Lease, Open waits until this machine is the leader, and holds the lock meanwhile: see [Turn] and
+// [OpenOrFollow].
 //
-// The errors to act on are *LockedError, ErrCorrupt (the store's own files are so damaged that the
-// end of the journal cannot be found), ErrVersion and ErrInvalid. If ctx ends, Open stops after the
-// file it is reading.
+// The errors to handle are *LockedError, ErrCorrupt (the store's files are so damaged that the end of the journal
+// cannot be found), ErrVersion and ErrInvalid. If ctx ends, Open stops after the file that it is reading.
 func Open(ctx context.Context, dir string, opts *Options) (*Store, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, ctxerr.Error(ctx)
@@ -158,9 +158,9 @@ func (s *Store) open(ctx context.Context) (err error) {
 // goroutine, and releases the directory. If it returns nil, everything accepted is durable. It cannot interrupt a
 // system call in progress, and waits for it. A second Close returns the same result.
 //
-// With a Lease, Close first uploads what is left, for up to another CloseTimeout. If the bucket then has everything,
-// Close gives the lease back, and a waiting machine takes over at once. Otherwise an [EventFailed] says why not.
-// Without a Lease, Close uploads only with Options.UploadOnClose.
+// With a Lease, Close first uploads the backlog, for up to another CloseTimeout. If the bucket then has everything,
+// Close releases the lease, and a follower takes over at once (a handover). Otherwise an [EventFailed] reports the
+// reason. Without a Lease, Close uploads only with Options.UploadOnClose.
 func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
 		if s.follower != nil {

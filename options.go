@@ -22,7 +22,7 @@ const (
 	DefaultDeletedAge   = 30 * 24 * time.Hour
 )
 
-// Bounds of what an [Options] may ask for.
+// Bounds on options and stream names.
 const (
 	MinHotFileSize   = 16 << 10
 	MaxHotFileSize   = 1 << 30
@@ -30,151 +30,151 @@ const (
 	MaxMetadataBytes = 4 << 10 // of a stream
 )
 
-// Forever, as a DeletedAge or UploadEvery, never ends.
+// Forever is an infinite duration, for Options.DeletedAge and Options.UploadEvery.
 const Forever = time.Duration(math.MaxInt64)
 
 // Options configure a store. The zero value is useful and durable. Open copies the Options, so they
 // can be reused.
 type Options struct {
-	// HotFileSize is the size in bytes of the largest journal files; 0 means DefaultHotFileSize, or less if that suits the
-	// budgets. A store begins with small files, and each further one is larger. It applies to files made from now on. New
-	// files exceed it while an existing file holds records of so many streams that the store's decisions about that file
-	// would not fit otherwise. On a small disk a new file takes no more than a sixteenth of the room that the disk has for
-	// hot files, or 1 MiB, unless a batch needs more.
+	// HotFileSize is the size in bytes of the largest journal files; 0 means DefaultHotFileSize, or less if the budgets
+	// require it. A store starts with small files, and each new one is larger. The setting applies to new files only.
+	// They exceed it while an existing file holds so many streams that the metadata changes about that file would not
+	// fit otherwise. On a small disk, a new file takes at most a sixteenth of the space available for journal files, or
+	// 1 MiB, unless a batch needs more.
 	HotFileSize int64
 	// MaxRecord is the size in bytes of the largest record, with its type and headers (see Entry.Size); 0 means
-	// DefaultMaxRecord, or less if hot files are too small for that.
+	// DefaultMaxRecord, or less if journal files are too small for that.
 	MaxRecord int64
-	// MaxBatch is the size in bytes of the largest batch, headers included; 0 means
-	// DefaultMaxBatch, or less if hot files are too small for that. A batch never spans two files,
-	// so a limit that does not fit into one file is refused.
+	// MaxBatch is the size in bytes of the largest batch, headers included; 0 means DefaultMaxBatch, or less if journal
+	// files are too small for that. A batch never spans two files, so a limit that does not fit into one file is
+	// refused.
 	MaxBatch int64
-	// MaxUnflushed limits the bytes that are accepted but not on disk yet; 0 means
-	// DefaultMaxUnflushed. Beyond it TryAppend returns WouldBlock(Flush).
+	// MaxUnflushed limits the bytes that are accepted but not on disk yet; 0 means DefaultMaxUnflushed. Beyond it
+	// TryAppend returns a WouldBlockError with BlockFlush.
 	MaxUnflushed int64
-	// HotBudget limits the disk space of everything in the directory except packs: all hot files (open, complete, prepared
-	// or waiting to be reused), snapshots, and the space reserved for both. It counts allocated bytes; each file counts
-	// with at least its size. It is never exceeded, not even for a moment: appends that would need more are refused.
+	// HotBudget limits the disk space of everything in the directory except packs: all journal files (open, complete,
+	// prepared or waiting to be reused), snapshots, and the space reserved for both. It counts allocated bytes, and at
+	// least the size of each file. It is never exceeded, even briefly: appends that would need more are refused.
 	//
 	// 0 means that only the disk limits the store. The store then leaves a reserve free: 2 % of the disk (at most 256
-	// MiB), room for one more pack, and 1 MiB. Without a bucket, the reserve also includes the size of the largest pack.
-	// With 0, at most 16 hot files that have been cut into packs are kept, and fewer while appends reuse them.
+	// MiB), space for one more pack, and 1 MiB. Without a bucket, the reserve also includes the size of the largest
+	// pack. With 0, at most 16 journal files that have been compressed into packs are kept, and fewer while appends
+	// reuse them.
 	//
-	// Without a HotFileSize, hot files suit the budget: a batch may then take up to a third of it. A budget too small for
-	// a store to work, or for one hot file of the given size, is ErrInvalid, and the error names the minimum. A budget
-	// below what the store already takes is allowed: appends and new streams are refused until trimming has made room.
-	// Trims are accepted with any budget. The few small files and snapshots that they need may exceed a budget that was
-	// lowered. A takeover writes the whole tail of the bucket to the disk, whatever the budget.
+	// Without a HotFileSize, journal files are sized for the budget, and a batch may take up to a third of it. A budget
+	// that is too small for a working store, or for one journal file of the given size, gives ErrInvalid, which names
+	// the minimum. A budget below the store's current size is allowed: appends and new streams are refused until
+	// trimming has freed space. Trims are accepted with any budget, and the few small files and snapshots that they
+	// need may exceed one that was lowered. A failover writes the bucket's whole journal tail to the disk, whatever the
+	// budget.
 	HotBudget int64
-	// WarmBudget limits the disk space of packs. Like HotBudget it counts allocated bytes and is
-	// never exceeded. If a pack has no room, its hot file stays, so hot files fill up. 0 means that
-	// only the disk limits packs, less the same reserve. A budget below the size of two packs is
-	// ErrInvalid unless HotOnly is set, and the error names the minimum.
+	// WarmBudget limits the disk space of packs. Like HotBudget it counts allocated bytes and is never exceeded. If a
+	// pack does not fit, its journal file stays, so journal files accumulate. 0 means that only the disk limits packs,
+	// less the same reserve. A budget below the size of two packs gives ErrInvalid, which names the minimum, unless
+	// HotOnly is set.
 	//
 	// Without a bucket, part of the budget is kept free so that the largest pack can be rewritten: a sixteenth of the
-	// budget, or one pack. So a full store can always free the space of trimmed records, even if they share packs with
-	// other records.
+	// budget, or one pack. A full store can therefore always free the space of trimmed records, even if they share
+	// packs with other records.
 	WarmBudget int64
-	// HotOnly stops cutting hot files into packs, and with that all uploads. Existing packs stay
-	// and remain readable.
+	// HotOnly disables the compression of journal files into packs, and with it all uploads. Existing packs remain
+	// readable.
 	HotOnly bool
-	// Cold is the bucket that packs are uploaded to; nil means none. Package object/location makes
-	// one from a URL such as s3://bucket/prefix. Store.Close does not close it.
+	// Cold is the bucket that records are uploaded to; nil means none. Package object/location creates one from a URL
+	// such as s3://bucket/prefix. Store.Close does not close it.
 	//
-	// A bucket, or a prefix of one, belongs to a single store, which Restore can bring back from
-	// it. Give a store the same bucket in every life: records that are only there cannot be read
-	// without it.
+	// A bucket, or a prefix of one, belongs to a single store, which Restore can recreate from it. Always open a store
+	// with the same bucket: records that are only there cannot be read without it.
 	//
-	// A pack stays on the disk too until another pack needs its room. Then the oldest pack that the
-	// bucket has is removed from the disk, and is read from the bucket.
+	// An uploaded pack stays on the disk until another pack needs its space. The oldest uploaded pack is then evicted,
+	// and is read from the bucket.
 	//
-	// If the bucket is unreachable, or its server does not honour put-if-absent and put-if-match
-	// (which is tested before the first upload), nothing is uploaded, and local work goes on until
-	// the budgets are used up.
+	// If the bucket is unreachable, or its server does not honour put-if-absent and put-if-match (which is tested
+	// before the first upload), nothing is uploaded, and local work continues until the budgets are used up.
 	Cold object.Store
-	// UploadEvery limits how long a record is on this disk alone: while there are new records, an upload begins that
-	// often. A record that comes after a longer rest is uploaded at once. An idle store only looks at the bucket once,
-	// after Open. It needs Cold. With Forever, records are uploaded when their hot file is full, which can take weeks.
+	// UploadEvery limits how long a record exists only on this disk: while there are new records, an upload starts at
+	// this interval. A record that arrives after a longer pause is uploaded at once. An idle store checks the bucket
+	// only once, after Open. UploadEvery needs Cold. With Forever, records are uploaded when their journal file is
+	// full, which can take weeks.
 	//
-	// 0 means a second in a bucket that was begun with this version, or with a Lease, and Forever otherwise.
+	// 0 means one second with a Lease or in a bucket that was first used with this version, and Forever otherwise.
 	//
-	// An upload takes one small put and one look at the bucket. The first of a life ends the open hot file, and takes
-	// more.
+	// An upload needs one small write to the bucket and one check. The first after Open closes the open journal file,
+	// and needs more requests.
 	UploadEvery time.Duration
-	// UploadOnClose makes Close upload the records that the bucket lacks, for up to another CloseTimeout, as it always
-	// does with a Lease. If some remain only on the disk, an [EventFailed] says how many, and Close still succeeds.
+	// UploadOnClose makes Close upload the backlog, for up to another CloseTimeout, as it always does with a Lease. If
+	// records remain that were not uploaded, an [EventFailed] reports how many, and Close still succeeds.
 	UploadOnClose bool
-	// Lease lets several machines share the bucket: one leads, and another takes over by itself when the leader is gone.
-	// While the bucket is unreachable for longer than the lease, the leader takes no appends, because another machine
-	// may have taken over. With 0, the store goes on without its bucket, and nothing takes over by itself.
+	// Lease enables automatic failover between machines that share the bucket: one is the leader, and another takes
+	// over when the leader fails. While the bucket is unreachable for longer than the lease, the leader accepts no
+	// appends, because another machine may have taken over. With 0, the store continues without its bucket, and there
+	// is no automatic failover.
 	//
-	// Open returns when it is this machine's turn: see [Turn]. That is about a lease and a tenth after the leader has
-	// died, and within two seconds after it has closed its store. The leader's lease counts, not that of the waiting
-	// machine. A lease lasts from a second to a day, and needs Cold. The leader puts a small object three times a lease.
+	// Open returns when this machine is the leader (see [Turn]): about 1.1 leases after the previous leader has died,
+	// or within two seconds after it has closed its store. The leader's lease applies, not the waiting machine's. A
+	// lease lasts from a second to a day, and needs Cold. The leader writes a small object three times per lease.
 	Lease time.Duration
-	// Name tells this machine from the others that share the bucket; "" means the name of the host. Address is where
+	// Name distinguishes this machine from the others that share the bucket; "" means the host name. Address is where
 	// clients reach this machine, and may be empty. Each has at most 255 bytes. They are used only with a Lease.
 	Name, Address string
-	// AccessDigest returns a few characters that stand for the tokens of this machine, as does tokenfile.File.Digest.
-	// The leader reports a follower whose digest differs: see [Follower]. The digest is stored in the bucket, so it must
-	// not reveal a secret. The function is called about once a second, from any goroutine. It may be nil.
+	// AccessDigest returns a short digest of this machine's access tokens, as tokenfile.File.Digest does. The leader
+	// reports a follower whose digest differs: see [Follower]. The digest is stored in the bucket, so it must not
+	// reveal a secret. The function is called about once a second, from any goroutine. It may be nil.
 	AccessDigest func() string
 
-	// NewBucket lets an empty bucket replace the previous one, if that was lost, is to be
-	// abandoned, or was taken by a restore. Everything is uploaded again. Set it for one life only:
-	// without it, a store that has uploaded before refuses an empty bucket, which usually means
-	// that the bucket is not mounted or that its name is wrong. Records that are only in the
-	// previous bucket have to be brought back first: see Stream.Hydrate.
+	// NewBucket lets an empty bucket replace the previous one, if that was lost, is to be abandoned, or was claimed by
+	// a restore. Everything is uploaded again. Set it for one run of the program only: without it, a store that has
+	// uploaded before refuses an empty bucket, which usually means that the bucket is not mounted or that its name is
+	// wrong. Records that are only in the previous bucket must be downloaded first: see Stream.Hydrate.
 	//
-	// It also accepts an incomplete copy of the previous bucket at another address, or an older
-	// one. Objects that the copy lacks, and that exist nowhere else, are then lost.
+	// It also accepts an incomplete copy of the previous bucket at another address, or an older copy. Objects that the
+	// copy lacks, and that exist nowhere else, are then lost.
 	NewBucket bool
-	// LocalAge is how long records stay on the local disk once the bucket has them; 0 means as long
-	// as there is room, which WarmBudget limits. It needs Cold.
+	// LocalAge is how long records stay on the local disk once the bucket has them; 0 means as long as there is space,
+	// which WarmBudget limits. It needs Cold.
 	//
-	// A pack or hot file is removed when the newest record in it has been on this disk for that long. A hydrated pack
-	// stays for that long again, and for at least five minutes. Records stay, whatever their age, while they are in the
-	// open hot file, are not in the bucket yet, or the bucket is unreachable or belongs to another store. Nothing is
-	// removed either with HotOnly, or before the first append of a life.
+	// A pack or journal file is removed when the newest record in it has been on this disk for that long. A hydrated
+	// pack stays for that long again, and for at least five minutes. Records stay, whatever their age, while they are
+	// in the open journal file, are not in the bucket yet, or the bucket is unreachable or belongs to another store.
+	// Nothing is removed either with HotOnly, or before the first append after Open.
 	LocalAge time.Duration
-	// DeletedAge is how long deleted or trimmed records, which can no longer be read, may remain in a pack next to records
-	// that are kept, on the disk and in the bucket; 0 means DefaultDeletedAge. After that the pack is rewritten without
-	// them and its object is replaced. A pack is rewritten for this at most once in that time, which for a pack of 1 GiB
-	// means fetching, writing and uploading 1 GiB.
+	// DeletedAge is how long deleted or trimmed records, which can no longer be read, may remain in a pack beside live
+	// records, on the disk and in the bucket; 0 means DefaultDeletedAge. After that, the pack is rewritten without them
+	// and its object is replaced. This happens at most once per DeletedAge for each pack; for a pack of 1 GiB it means
+	// downloading, writing and uploading 1 GiB.
 	//
-	// A pack that is half dead is rewritten sooner; with Forever, only such packs are. This work waits until there is
-	// nothing else to do. If the bucket is unreachable, it waits for the bucket too. With HotOnly it is not done at all.
-	// Hot files that have been cut are removed at that age too; the open one keeps deleted records until it is full.
+	// A pack is rewritten sooner once half of it is deleted; with Forever, only such packs are. This work has the
+	// lowest priority, waits while the bucket is unreachable, and is not done with HotOnly. Journal files that have
+	// been compressed into packs are removed at that age too; the open one keeps deleted records until it is full.
 	DeletedAge time.Duration
-	// HydrateAskedOnly brings only those packs back to the disk that Stream.Hydrate asks for.
-	// Without it, packs that are read often come back as well: those of which readers have fetched
-	// twice their size from the bucket, with old fetches counting less and less. They take at most
-	// half of WarmBudget, and none comes back before the first append of a life.
+	// HydrateAskedOnly downloads only the packs that Stream.Hydrate requests. Without it, frequently read packs are
+	// downloaded too: those from which readers have fetched twice their size, with older fetches counting progressively
+	// less. They take at most half of WarmBudget, and none is downloaded before the first append after Open.
 	//
-	// With HydrateAskedOnly, a pack that turns out to be damaged or missing on the disk is not
-	// fetched again automatically either, nor is a damaged object repaired; use Hydrate.
+	// With HydrateAskedOnly, a pack that turns out to be damaged or missing on the disk is not downloaded again
+	// automatically either, nor is a damaged object repaired; use Hydrate.
 	HydrateAskedOnly bool
-	// Retention applies to streams without limits of their own; the zero value keeps everything. It
-	// is not stored: a life opened without it trims nothing because of it.
+	// Retention applies to streams that do not have their own limits; the zero value keeps everything. It is not
+	// stored, so pass it to every Open.
 	Retention Retention
-	// RetentionShare guards against a wrong clock or a wrong MaxAge. It is the share of the records, and of the bytes, in
-	// all streams with the same MaxAge that may expire by age at once; 0 means DefaultRetentionShare, and 1 means all.
-	// Records that become due as time passes while the store is open do not count.
+	// RetentionShare guards against a wrong clock or a wrong MaxAge. It is the fraction of the records, and of the
+	// bytes, in all streams with the same MaxAge that may expire by age at once; 0 means DefaultRetentionShare, and 1
+	// means all. Records that become due as time passes while the store is open do not count.
 	//
-	// More can become due at once if the clock was put forward, a MaxAge was set, or the store was closed for long. These
-	// records stay until RunRetention confirms the trim, or until they are old enough by any clock: when the store has
-	// been open for as long as the limit, or was opened regularly for about that long.
+	// More can become due at once if the clock was set forward, a MaxAge was set, or the store was closed for a long
+	// time. These records stay until RunRetention confirms the trim, or until they are old enough by any clock: when
+	// the store has been open for as long as the limit, or was opened regularly for about that long.
 	RetentionShare float64
 	// RetentionManual trims records beyond their limits only when RunRetention is called.
 	RetentionManual bool
-	// MustExist makes Open fail with ErrNotFound if dir holds no store, instead of creating one. So a disk that is not
-	// mounted, or a misspelled name, does not silently lead to a second store.
+	// MustExist makes Open fail with ErrNotFound if dir holds no store, instead of creating one. This prevents an
+	// unmounted disk or a misspelled name from silently creating a second store.
 	MustExist bool
 	// LockWait is how long Open waits for another program to release the store, such as the previous process during a
 	// restart. 0 means that Open fails with a *LockedError at once.
 	LockWait time.Duration
-	// WhenFull says what an append does when neither HotBudget nor the disk has room and no work in
-	// progress will make any. The zero value is FailWhenFull.
+	// WhenFull selects what an append does when HotBudget or the disk is full and no work in progress will free space.
+	// The zero value is FailWhenFull.
 	WhenFull WhenFull
 	// CloseTimeout limits how long Close waits for accepted records to become durable; 0 means
 	// DefaultCloseTimeout.
@@ -183,7 +183,7 @@ type Options struct {
 	// Now is the wall clock for the times of records, and is called for each append. It must return quickly and must not
 	// call into the store. Nil means time.Now; appends in the same millisecond then share one reading.
 	Now func() time.Time
-	// Logger receives what an operator should know; nil logs nothing. Open logs a warning for a LocalAge, DeletedAge,
+	// Logger receives messages for the operator; nil logs nothing. Open logs a warning for a LocalAge, DeletedAge,
 	// CloseTimeout or LockWait that seems to lack its unit, such as 14, which is 14 nanoseconds.
 	Logger *slog.Logger
 	// OnEvent is called for every [Event], one at a time, from goroutines of the store. It must
@@ -199,19 +199,19 @@ type Options struct {
 	fitted      bool // HotFileSize was 0
 }
 
-// WhenFull is what an append does when there is no room.
+// WhenFull selects what an append does when the store is full.
 type WhenFull uint8
 
-// The choices for an append when there is no room.
+// The values of WhenFull.
 const (
 	// FailWhenFull refuses the append with ErrFull.
 	FailWhenFull WhenFull = iota
-	// WaitWhenFull makes Append wait, and TryAppend return WouldBlock(Admission), until a trim, a deletion or freed disk
-	// space makes room.
+	// WaitWhenFull makes Append wait, and TryAppend return a WouldBlockError with BlockAdmission, until a trim, a
+	// deletion or another program frees space.
 	WaitWhenFull
 )
 
-// String is what the append does, in one word.
+// String returns the value as one word.
 func (w WhenFull) String() string {
 	switch w {
 	case FailWhenFull:
@@ -401,8 +401,8 @@ type StreamOptions struct {
 	Retention *Retention
 }
 
-// Effective returns a copy in which every zero limit has the value that Open would use. ErrInvalid:
-// Open would refuse these options, for the reason given.
+// Effective returns a copy in which every zero limit has the value that Open would use. It returns ErrInvalid, with the
+// reason, if Open would refuse these options.
 func (o *Options) Effective() (Options, error) {
 	c, err := o.withDefaults()
 	c.systemClock, c.fitted = false, false // the caller may set another clock in the copy

@@ -18,13 +18,13 @@ type Tier string
 
 // The tiers, the fastest first.
 const (
-	TierHot  Tier = "hot"  // a file of the journal
+	TierHot  Tier = "hot"  // a journal file
 	TierWarm Tier = "warm" // a pack on the disk
 	TierCold Tier = "cold" // the object of a pack, in the bucket
 )
 
-// PlaceInfo says where a range of a stream's records is. Records can be in several tiers at once: a hot file stays for
-// a while after it was cut into a pack, and a pack after it was uploaded.
+// PlaceInfo describes where a range of a stream's records is stored. Records can be in several tiers at once: a journal
+// file stays for a while after it was compressed into a pack, and so does a pack after it was uploaded.
 type PlaceInfo struct {
 	First, Last Seq
 	Newest      time.Time // no record of the range has a later time
@@ -34,24 +34,24 @@ type PlaceInfo struct {
 
 	Tier   Tier   // from which they are read; "" if they cannot be
 	Damage string // why they cannot be read; "" unless Tier is ""
-	File   uint64 // the hot file with them; 0 if there is none
-	Pack   uint64 // the pack with them; 0 if there is none
+	File   uint64 // the journal file that holds them; 0 if there is none
+	Pack   uint64 // the pack that holds them; 0 if there is none
 	Path   string // the file they are read from, relative to the store's directory; "" if none on the disk
 	Key    string // of the pack's object; "" if the bucket does not have these records
 }
 
-// Places says where the records of the stream are, from the oldest to the newest that can be read, without a gap. For a
-// deleted stream it returns nil. The cost grows with the number of files and packs that have records of this stream,
-// and does not depend on other files and packs.
+// Places lists the files, packs and objects that hold the stream's records, from the oldest to the newest that can be
+// read, without a gap. For a deleted stream it returns nil. The cost grows with the number of files and packs that have
+// records of this stream, and does not depend on other files and packs.
 //
-// Places reads no records. So it shows damage only if the damage has already been found, or if a file is missing.
+// Places reads no records, so it shows damage only if the damage has already been found, or if a file is missing.
 func (st *Stream) Places() []PlaceInfo {
 	st = st.present()
 	s := st.store
 	return places(s.journal, s.ledger, s.locator, st.lane, s.events.harmed.of(st.lane.Ordinal))
 }
 
-// Places is Stream.Places for a stream of the view. ErrNotFound: there is no stream of that name.
+// Places is like [Stream.Places] for a stream of the view. It returns ErrNotFound if there is no such stream.
 func (v *View) Places(name string) ([]PlaceInfo, error) {
 	_, lane, err := v.state(name)
 	if err != nil {

@@ -10,17 +10,17 @@ import (
 	"github.com/aof2/aof/internal/ledger"
 )
 
-// Position is a point in the order of all streams: right after one record, as a [StoreReader] saw it. Save it with the
-// results that you derived from the records. Another reader can later continue exactly there, also in another life of
-// the store. To save a position, use its text form. The zero Position is before all records.
+// Position is a point in the global order of all streams: right after one record, as a [StoreReader] saw it. Save it,
+// in its text form, with the results that you derived from the records. A later reader can resume exactly there, even
+// after a restart. The zero Position is before all records.
 type Position struct {
 	Store  uint64 // identifies the store
-	Place  uint64 // how many records the store had accepted up to there. After a restore it is higher
+	Place  uint64 // global position: the number of records accepted up to here, or more after a restore
 	ID     uint32 // StreamInfo.ID of the stream of the last record; 0 if there was none
 	Record Cursor // of the last record, in its stream; if it names no stream, only its Epoch counts
 }
 
-// End returns the position after all durable records. A reader that continues there reads only new records.
+// End returns the position after all durable records. A reader that resumes there reads only new records.
 func (s *Store) End() Position {
 	s = present(s)
 	return endOf(s.journal, s.ledger)
@@ -52,7 +52,7 @@ func (p Position) String() string {
 	return fmt.Sprintf("%s-%08x", s, crc32.Checksum([]byte(s), cursorTable))
 }
 
-// ParsePosition reads what String returned. Anything else is ErrInvalid.
+// ParsePosition parses the result of [Position.String]. It returns ErrInvalid for any other text.
 func ParsePosition(s string) (Position, error) {
 	var p Position
 	var sum uint32
@@ -75,11 +75,11 @@ func (p *Position) UnmarshalText(b []byte) (err error) {
 	return err
 }
 
-// Value implements driver.Valuer, and Scan implements sql.Scanner. So a position can be saved in a database, in the
-// same transaction as the results derived from the records. The value is the text that String returns.
+// Value implements driver.Valuer, so that a position can be saved in a database in the same transaction as the results
+// derived from the records. The value is the text that String returns.
 func (p Position) Value() (driver.Value, error) { return p.String(), nil }
 
-// Scan reads what Value returned. Anything else, NULL too, is ErrInvalid.
+// Scan implements sql.Scanner for the result of Value. It returns ErrInvalid for anything else, including NULL.
 func (p *Position) Scan(v any) error {
 	switch v := v.(type) {
 	case string:

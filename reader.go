@@ -18,11 +18,11 @@ import (
 	"github.com/aof2/aof/internal/tier/cold"
 )
 
-// ReaderOptions say where a Reader begins and ends. The zero value reads everything from the oldest record on, and then
-// follows the stream.
+// ReaderOptions specify where a Reader begins and ends. The zero value reads everything from the oldest record on, and
+// then waits for new records.
 type ReaderOptions struct {
 	// Where to begin. Set at most one of these; the default is the oldest record.
-	From     Seq       // at this record; with the stream's Next, the Reader waits for the next record to come
+	From     Seq       // at this record; with the stream's Next, the Reader waits for the next append
 	Last     uint64    // this many records before the end
 	FromTime time.Time // the first record that the store accepted at this time or later: see Stream.SeqAt
 	// FromCursor begins after this cursor. If another record has the cursor's seq now, Stream.Reader or the first read
@@ -34,8 +34,9 @@ type ReaderOptions struct {
 	To       Seq  // after this record, which may not exist yet; 0 means no end
 	ToNewest bool // after the newest record at the time of the call; at once if there is none
 
-	// Types selects records by their type, as in aof.Types("paid", "sent"). The Reader passes the others, and its Cursor
-	// moves over them. The beginning and the end count all records: Last: 100 gives the selected ones among the last 100.
+	// Types selects records by their type, as in aof.Types("paid", "sent"). The Reader skips the others, and its Cursor
+	// moves over them. The beginning and the end count all records: Last: 100 gives the selected ones among the last
+	// 100.
 	Types TypeSet
 
 	// LocalOnly reads only from the local disk. For a record that is only in the bucket, the Reader returns a
@@ -43,23 +44,23 @@ type ReaderOptions struct {
 	LocalOnly bool
 
 	// Undurable returns records as soon as they are accepted, up to the stream's Next instead of Durable. Each record
-	// comes once and in order, whether it is durable by then or not.
+	// is returned once and in order, whether it is durable by then or not.
 	//
-	// Records that are not durable can be lost: with the process, with the power, or because the disk fails. If the disk
-	// fails, the Reader returns an *UnsettledError that names the records whose durability is unknown, returned or not.
-	// From then on it returns none of these records. Those that survived can be read in the next life of the store. There,
-	// resuming at the Cursor of a lost record gives ErrDiverged, even if another record has its seq.
+	// Records that are not durable can be lost: with the process, with the power, or because the disk fails. If the
+	// disk fails, the Reader returns an *UnsettledError that names the records whose durability is unknown, returned or
+	// not. From then on it returns none of these records. Those that survived can be read after the store is reopened.
+	// Resuming at the Cursor of a lost record then gives ErrDiverged, even if another record has its seq.
 	//
 	// While such a Reader is open, the store keeps a copy of the stream's records that are not durable yet.
 	Undurable bool
 
-	// InBucket returns a record only once the bucket has it. Use it where a record causes something outside the store,
-	// such as a payment: no lost disk or machine takes such a record back. Last and ToNewest count from the newest record
-	// in the bucket. The Reader asks for no upload, so set Options.UploadEvery, or append with AckBucket.
+	// InBucket returns a record only once it is in the bucket, where it survives the loss of the disk or the machine.
+	// Use it where a record has an external effect, such as a payment. Last and ToNewest count from the newest record
+	// in the bucket. The Reader starts no upload, so set Options.UploadEvery, or append with AckBucket.
 	//
-	// The first such Reader of a life asks the bucket, and fails with ErrUnavailable if it does not answer. If another
-	// store has taken the bucket, or this one is read-only, the Reader returns ErrFenced or ErrReadOnly in place of the
-	// first record that the bucket lacks.
+	// The first such Reader after Open reads the bucket, and fails with ErrUnavailable if it does not respond. If
+	// another store has claimed the bucket, or this one is read-only, the Reader returns ErrFenced or ErrReadOnly in
+	// place of the first record that the bucket lacks.
 	InBucket bool
 }
 
@@ -92,10 +93,10 @@ func (o *ReaderOptions) check() error {
 }
 
 // Reader reads the records of one stream in order: the durable ones, or with ReaderOptions.Undurable all accepted ones.
-// It belongs to one goroutine at a time.
+// It is not safe for concurrent use.
 //
-// A Reader keeps no file open and holds at most one window of 256 KiB, or one larger batch; while it waits for the next
-// record it holds none. At most 128 Readers of a process hold more than 64 KiB; the others use smaller windows.
+// A Reader keeps no file open and holds at most one buffer of 256 KiB, or one larger batch; while it waits for the next
+// record it holds none. At most 128 Readers of a process hold more than 64 KiB; the others use smaller buffers.
 //
 // Damage is reported as a *CorruptError that names the records which cannot be read. The error is returned once, and
 // the next call continues after these records. A caller that ignores the error does not learn that they are missing.
@@ -236,13 +237,13 @@ func (r *Reader) next() uint64 {
 	return uint64(r.at.Seq) + 1
 }
 
-// Place returns the place of the record that was returned last: its number among the records of all streams. Each
-// record that the store accepts has a greater place than those before it, so places put the records of several readers
-// in the order of acceptance. Place is 0 if no record was returned yet. It is also 0 for records that version 0.0
-// wrote, which come before all others.
+// Place returns the global position of the last record returned: its number among the records of all streams. Global
+// positions increase in the order in which the store accepted the records, so they can order the records of several
+// readers. Place is 0 if no record has been returned yet, and for records that version 0.0 wrote, which come before all
+// others.
 func (r *Reader) Place() uint64 { return r.place }
 
-// Close releases the window. Records that the Reader returned are no longer valid.
+// Close releases the buffer. Records that the Reader returned are no longer valid.
 func (r *Reader) Close() error {
 	if r.closed {
 		return nil
@@ -363,9 +364,9 @@ func (r *Reader) gone() error {
 	return fmt.Errorf("%w: stream %q has been deleted", ErrNotFound, r.name)
 }
 
-// TryNext returns the next record if it is in memory. Otherwise it starts fetching it and returns
-// WouldBlock(Hydration), or WouldBlock(Tail) if there is no further record yet. After the end that ReaderOptions set it
-// returns io.EOF. With Types, it also returns WouldBlock(Hydration) after it has passed some thousand records.
+// TryNext returns the next record if it is in memory. Otherwise it returns a WouldBlockError: with BlockHydration after
+// starting to fetch the record, or with BlockTail if there is no further record yet. With Types, it also returns
+// BlockHydration after skipping a few thousand records. At the end set in ReaderOptions it returns io.EOF.
 func (r *Reader) TryNext() (rec Record, err error) {
 	for range mostPassed {
 		if rec, err = r.tryNext(); err == errPassed {
@@ -408,7 +409,7 @@ func (r *Reader) tryNext() (rec Record, err error) {
 
 // Next returns the next record. It reads from the disk in the calling goroutine, and waits for the bucket, or for a new
 // record, until ctx ends or the store closes. If ctx ends during a fetch, the fetch continues, and the next call uses
-// its result. After the end that ReaderOptions set it returns io.EOF.
+// its result. At the end set in ReaderOptions it returns io.EOF.
 func (r *Reader) Next(ctx context.Context) (rec Record, err error) {
 	_, err = r.nextInto(ctx, &rec)
 	return rec, err

@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// Read yields the records of the stream that the options select, for a range loop. The caller may keep the records. The
-// loop ends where the options say, when ctx ends, or after it has yielded an error. Nothing has to be closed. Each loop
-// begins anew.
+// Read returns an iterator over the records of the stream that the options select. The caller may keep the records. The
+// loop ends at the end set in the options, when ctx ends, or after it has yielded an error. Nothing has to be closed,
+// and each loop starts from the beginning again.
 //
-// To continue after a record following a restart, save its [Record.Cursor]. Read copies each record; a Reader does not.
+// To resume after a restart, save the last record's [Record.Cursor]. Read copies each record; a Reader does not.
 func (st *Stream) Read(ctx context.Context, o ReaderOptions) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		r, err := st.reader(ctx, o)
@@ -84,11 +84,9 @@ func (r Record) Clone() Record {
 	return r
 }
 
-// All yields the records that Next would return. It stops at the end that ReaderOptions set, and after yielding an
-// error.
+// All yields the records that Next would return. It stops at the end set in ReaderOptions, and after yielding an error.
 //
-// Each record is valid until the loop asks for the next one. To keep it, use Record.Clone, or Stream.Read instead of a
-// Reader.
+// Each record is valid until the next iteration. To keep it, use Record.Clone, or Stream.Read instead of a Reader.
 func (r *Reader) All(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		for {

@@ -32,10 +32,10 @@ func ceilMilli(t time.Time) int64 {
 
 // SeekTime makes the first record that the store accepted at t or later the next one to be read. Times are the store's
 // wall clock, in milliseconds. If the clock went back, SeekTime chooses the first record at which the latest time so
-// far reaches t. If t is after the newest record, the next record to come is read next, whatever its time.
+// far reaches t. If t is after the newest record, the next record to be appended is read next, whatever its time.
 //
-// SeekTime reads records from at most one hot file or pack. If these records are only in the bucket, SeekTime waits for
-// the bucket without a time limit, or returns a *NotLocalError if the Reader has LocalOnly.
+// SeekTime reads records from at most one journal file or pack. If these records are only in the bucket, SeekTime waits
+// for the bucket without a time limit, or returns a *NotLocalError if the Reader has LocalOnly.
 //
 // Deprecated: use Stream.SeqAt, which waits with a context, and then Seek.
 func (r *Reader) SeekTime(t time.Time) error {
@@ -107,14 +107,14 @@ func (r *Reader) searchFar(ctx context.Context, from Seq, timeMs int64) (seq uin
 }
 
 // SeqAt returns the seq of the first record that the store accepted at t or later. If t is after the newest durable
-// record, it returns the seq after that record. So TrimBefore with this seq removes the records older than t.
+// record, it returns the seq after that record. TrimBefore with this seq therefore removes the records older than t.
 //
 // Times are the store's wall clock, in milliseconds. If the clock went back, the result is the first record at which
 // the latest time so far reaches t. A record's time that lies in the future is ignored, because the clock was ahead:
 // the record counts as being as old as the next record whose time is not in the future.
 //
-// SeqAt reads records from at most one hot file or pack, and a few more records if the clock was ahead. If these are
-// only in the bucket, it waits for the bucket until ctx ends.
+// SeqAt reads records from at most one journal file or pack, and a few more records if the clock was ahead. If these
+// are only in the bucket, it waits for the bucket until ctx ends.
 func (st *Stream) SeqAt(ctx context.Context, t time.Time) (Seq, error) {
 	return onStream(ctx, st, func(st *Stream) (Seq, error) {
 		r, err := st.reader(ctx, ReaderOptions{})
@@ -126,7 +126,7 @@ func (st *Stream) SeqAt(ctx context.Context, t time.Time) (Seq, error) {
 	})
 }
 
-// SeqAt is Stream.SeqAt for a stream of the view.
+// SeqAt is like [Stream.SeqAt] for a stream of the view.
 func (v *View) SeqAt(ctx context.Context, name string, t time.Time) (Seq, error) {
 	r, err := v.Reader(name, ReaderOptions{})
 	if err != nil {

@@ -23,45 +23,44 @@ import (
 
 // RestoreOptions configure a restore. The zero value suits most cases.
 type RestoreOptions struct {
-	// DryRun only reports what a restore would bring back. The bucket stays with the store that has it, and the directory
-	// is not looked at.
+	// DryRun only reports what a restore would recover. The bucket keeps its owner, and the directory is not accessed.
 	DryRun bool
-	// Incomplete restores the store even if objects are missing from the bucket. Store.Missing lists their records,
-	// and reading them is ErrCorrupt. If such an object is put back, Store.Mend takes its records off that list. If
-	// the newest catalog snapshot is missing or damaged, the one before it is used: see Restored.Lost. The tail ends
-	// before its first object that is missing or damaged, and its later objects are given up.
+	// Incomplete restores the store even if objects are missing from the bucket. Store.Missing lists their records, and
+	// reading them returns ErrCorrupt. If such an object is put back, Store.Mend removes its records from that list. If
+	// the newest catalog snapshot is missing or damaged, the previous one is used: see Restored.Lost. The journal tail
+	// ends before its first missing or damaged object, and its later objects are abandoned.
 	Incomplete bool
 	// RespectLease protects the leader of a pair, which a restore otherwise fences. If the bucket has a lease, Restore
-	// waits until it has run out, and fails with ErrFenced if it is renewed meanwhile. A dry run watches the lease for
+	// waits until it has expired, and fails with ErrFenced if it is renewed meanwhile. A dry run watches the lease for
 	// up to ten seconds, and reports it in Restored.
 	RespectLease bool
 	// FS is like Options.FS.
 	FS fsys.FS
 }
 
-// Restored says what a restore brought back.
+// Restored describes the result of a restore.
 type Restored struct {
 	Store        string // the id of the store, in hexadecimal digits
-	Decisions    uint64 // the last decision that the bucket knew of
-	Lost         uint64 // how many of the last decisions are lost; packs uploaded since then are not restored
-	Epoch        uint64 // the restored store begins in a later one
+	Decisions    uint64 // the last metadata change that the bucket had
+	Lost         uint64 // how many of the last changes are lost; packs uploaded since are not restored
+	Epoch        uint64 // the restored store begins in a later epoch
 	Streams      []RestoredStream
 	Packs        int    // packs in the bucket that the store needs
 	Bytes        int64  // their size there
-	FromTail     uint64 // records that no pack in the bucket has; they come from the tail to the disk
+	FromTail     uint64 // records that are in no uploaded pack, and were copied from the journal tail
 	Missing      []MissingObject
-	Lacks        []MissingRecords // records that the bucket knows of and lacks; File is the key of a Missing object
+	Lacks        []MissingRecords // records that the bucket should have but lacks; File is a Missing object's key
 	Unknown      int              // objects among the packs that the store does not know; they are left alone
 	UnknownBytes int64
 
-	// Set by a dry run with RespectLease, if the bucket has a lease that was not given back.
+	// Set by a dry run with RespectLease, if the bucket has a lease that was not released.
 	Leader       string        // the machine that holds the lease
 	Lease        time.Duration // its length
 	LeaseRenewed bool          // the leader was seen to renew it, so a restore would be refused
 }
 
-// RestoredStream says how far a stream was restored. Records after Last had not been uploaded when the store was lost;
-// their seqs are assigned again, in a later epoch.
+// RestoredStream reports how far a stream was restored. Records after Last had not been uploaded when the store was
+// lost; their seqs are assigned again, in a later epoch.
 type RestoredStream struct {
 	Name    string
 	ID      uint32
@@ -75,8 +74,8 @@ type RestoredStream struct {
 // MissingObject is an object that the store needs but the bucket lacks, or has with another size.
 type MissingObject struct {
 	Key  string
-	Want int64 // bytes; 0 for an object of the tail, whose size is not known
-	Has  int64 // -1 if there is no such object; as many as Want if it was read and is damaged
+	Want int64 // size in bytes; 0 for an object of the journal tail, whose size is not known
+	Has  int64 // -1 if there is no such object; equal to Want if it was read and is damaged
 }
 
 // missingObjects describes what a bucket lacks.
@@ -87,18 +86,17 @@ func missingObjects(missing []cold.Missing) (objects []MissingObject) {
 	return objects
 }
 
-// Restore creates a store in dir from the bucket alone: every stream, up to its last uploaded record. Packs
-// stay in the bucket and are read from there; the records of the tail come to the disk.
-// The directory must be empty or not exist. If a restore was interrupted,
-// run it again into the same directory; it starts over.
+// Restore creates a store in dir from the bucket alone, with every stream up to its last uploaded record. Packs stay in
+// the bucket and are read from there; the journal tail is copied to the disk. The directory must be empty or not exist.
+// If a restore was interrupted, run it again into the same directory; it starts over.
 //
-// From then on the bucket belongs to the restored store. If the store that used it before is still running, it stops
-// uploading and keeps what it has on its disk. A Cursor from that store which points beyond the restored records gives
-// ErrDiverged. To test a restore while the other store goes on, use DryRun, or restore from a copy of the bucket.
+// From then on the bucket belongs to the restored store. If the previous owner is still running, it is fenced: it stops
+// uploading and keeps the data on its disk. A Cursor from that store which points beyond the restored records gives
+// ErrDiverged. To test a restore without disturbing the owner, use DryRun, or restore from a copy of the bucket.
 //
-// The errors to act on are ErrNotFound (nothing was ever uploaded there), ErrInvalid (the directory is not empty),
-// ErrUnavailable (the bucket does not answer, or refuses), ErrFenced (somebody else is restoring from it at the same
-// time, or see RespectLease), ErrVersion, ErrCorrupt (including *MissingError) and *LockedError.
+// The errors to handle are ErrNotFound (nothing was ever uploaded there), ErrInvalid (the directory is not empty),
+// ErrUnavailable (the bucket does not respond, or refuses requests), ErrFenced (another restore is running, or see
+// RespectLease), ErrVersion, ErrCorrupt (including *MissingError) and *LockedError.
 func Restore(ctx context.Context, dir string, bucket object.Store, opts *RestoreOptions) (*Restored, error) {
 	var o RestoreOptions
 	if opts != nil {

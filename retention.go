@@ -16,28 +16,28 @@ import (
 // DefaultRetentionShare is used where Options.RetentionShare is zero.
 const DefaultRetentionShare = 0.5
 
-// Retention limits how much a stream keeps. When a stream exceeds any of its limits, its oldest
-// records are trimmed. A limit of zero means no limit, and the zero value keeps everything.
+// Retention limits how much a stream keeps. When a stream exceeds any of its limits, its oldest records are trimmed. A
+// limit of zero means no limit, and the zero value keeps everything.
 //
-// Records are trimmed in pieces: all records of the stream in one sealed hot file, or in the segment cut from it. A
-// piece is trimmed only when none of its records has to be kept. So a stream always keeps at least what its limits say.
-// It keeps at most about one hot file more, or an eighth of the limit more: merging packs joins pieces up to that size.
-// Records in files that are not sealed stay, and count as kept.
+// The unit of trimming is all records of the stream in one sealed journal file, or in the segment made from it. A unit
+// is trimmed only when none of its records has to be kept, so a stream always keeps at least what its limits specify.
+// It keeps at most about one journal file more, or an eighth of the limit more, because merging packs joins units up to
+// that size. Records in unsealed files stay, and count towards the limits.
 //
-// In a store with a bucket, MaxBytes and MaxRecords count only records that have been uploaded, so that a restore
-// brings back as much as they say. If uploading takes longer than an hour, or if appends find no room while the bucket
-// cannot be reached, these limits count the records on the disk.
+// In a store with a bucket, MaxBytes and MaxRecords count only uploaded records, so that a restore recovers as much as
+// they specify. If uploading takes longer than an hour, or if appends run out of space while the bucket is unreachable,
+// these limits count the records on the disk.
 //
-// A store that sends its records to a server keeps those that are not safe there, whatever its limits: see [Sending].
+// A store that forwards its records to a server keeps those that are not safe there, whatever its limits: see
+// [Sending].
 type Retention struct {
-	// MaxAge is the age at which a record may be trimmed, in whole milliseconds, counted from the
-	// time that the store gave it. The open hot file is sealed when it holds a record of that age.
-	// So, while the store is open, records are gone shortly after twice MaxAge at the latest, or an
-	// eighth of it later if packs were merged.
+	// MaxAge is the age at which a record may be trimmed, in whole milliseconds, counted from the time that the store
+	// gave it. The open journal file is sealed when it holds a record of that age. While the store is open, records are
+	// therefore trimmed shortly after twice MaxAge at the latest, or an eighth of it later if packs were merged.
 	MaxAge time.Duration
-	// MaxBytes is how many bytes are kept at least, before compression. A record counts its payload
-	// plus 16 bytes; each batch adds at least 56 bytes, or each 64 KiB once it is cut. Records in
-	// both a hot file and a pack count once.
+	// MaxBytes is how many bytes are kept at least, before compression. A record counts its payload plus 16 bytes; each
+	// batch adds at least 56 bytes, or each 64 KiB once it is in a pack. Records in both a journal file and a pack
+	// count once.
 	MaxBytes int64
 	// MaxRecords is how many records are kept at least.
 	MaxRecords int64
@@ -70,7 +70,7 @@ func retentionOf(l catalog.Limits) Retention {
 // RetentionReason is the limit that caused a trim.
 type RetentionReason string
 
-// The reasons.
+// The limits that can cause a trim.
 const (
 	RetainedByAge     RetentionReason = "age"
 	RetainedByBytes   RetentionReason = "bytes"
@@ -94,7 +94,7 @@ type Expiry struct {
 	Held    bool // the records are held back from trimming: see RetentionHeld
 }
 
-// RetentionPlan lists the trims that the limits of all streams ask for at one moment. A stream can appear twice: with
+// RetentionPlan lists the trims that the limits of all streams require at one moment. A stream can appear twice: with
 // records that are trimmed, and with records that are held.
 type RetentionPlan struct {
 	Time     time.Time // of the store's clock
@@ -108,8 +108,8 @@ type RetentionPlan struct {
 // just set may be wrong. Records are held if more became due at once than Options.RetentionShare allows, or if any
 // became due in a store that is a backup.
 //
-// Held records stay until a run with RetentionRun.Confirmed, or until they are old enough whatever the clock says and
-// their limit was set that long ago. Limits in bytes and records still apply.
+// Held records stay until a run with RetentionRun.Confirmed, or until they are old enough by any clock and their limit
+// was set at least that long ago. Limits in bytes and records still apply.
 type RetentionHeld struct {
 	Records uint64 // the records that became due at once
 	Bytes   int64
@@ -137,15 +137,15 @@ func (s *Store) PlanRetention(ctx context.Context) (RetentionPlan, error) {
 
 // RetentionRun configures a call of RunRetention.
 type RetentionRun struct {
-	// Confirmed says that the clock is right, so that everything due by age may be trimmed, however
-	// much that is. It does not confirm a limit that is set after the run has begun.
+	// Confirmed asserts that the clock is correct, so that everything due by age may be trimmed, however much that is.
+	// It does not confirm a limit that is set after the run has begun.
 	Confirmed bool
 }
 
-// RunRetention trims all records beyond the limits of their streams now. When the trims are durable, it returns them.
-// The store also trims by itself, unless RetentionManual is set. Held records stay, and are reported as held, unless
-// the run is Confirmed. RunRetention does not seal the open hot file. With an *UnsettledError, the trims that are
-// returned were accepted, but the wait for their durability ended early.
+// RunRetention trims all records beyond the limits of their streams now. It returns the trims once they are durable.
+// The store also trims automatically, unless RetentionManual is set. Held records stay, and are reported as held,
+// unless the run is Confirmed. RunRetention does not seal the open journal file. With an *UnsettledError, the trims
+// that are returned were accepted, but the wait for their durability ended early.
 func (s *Store) RunRetention(ctx context.Context, r RetentionRun) (RetentionPlan, error) {
 	if err := inTurn(ctx, &s); err != nil {
 		return RetentionPlan{}, err
@@ -184,8 +184,8 @@ func (v *View) retentionDue(l *ledger.Ledger, newer uint32) retention.Plan {
 }
 
 // PlanLimits reports which records a stream would lose if Stream.SetRetention gave it these limits now. It changes
-// nothing. Files that are not sealed count as sealed, because they soon will be. ErrNotFound: there is no stream of
-// that name.
+// nothing. Files that are not sealed count as sealed, because they soon will be. It returns ErrNotFound if there is no
+// such stream.
 func (v *View) PlanLimits(name string, r *Retention) (RetentionPlan, error) {
 	s, _, err := v.state(name)
 	if err != nil {
@@ -252,10 +252,10 @@ func heldOf(r *retention.Plan, share float64) *RetentionHeld {
 }
 
 // SetRetention gives the stream its own limits, which replace Options.Retention. The zero value keeps everything; nil
-// goes back to Options.Retention. SetRetention returns when the change is durable. From then on the previous limits
-// trim nothing, and records beyond the new ones are trimmed soon. But if a new MaxAge makes more records due at once
+// reverts to Options.Retention. SetRetention returns when the change is durable. From then on the previous limits trim
+// nothing, and records beyond the new ones are trimmed soon. However, if a new MaxAge makes more records due at once
 // than Options.RetentionShare allows, they are held: see RetentionHeld. The limits are stored with the stream, and a
-// restore brings them back.
+// restore recovers them.
 func (st *Stream) SetRetention(ctx context.Context, r *Retention) error {
 	if err := streamInTurn(ctx, &st); err != nil {
 		return err
@@ -313,7 +313,7 @@ func retentionIn(ledger *ledger.Ledger, ordinal uint32, rest Retention) (r Reten
 }
 
 // Retention returns the limits that apply to a stream of the view, and whether they are its own; if they are not, they
-// are those of the view's options. ErrNotFound: there is no stream of that name.
+// are those of the view's options. It returns ErrNotFound if there is no such stream.
 func (v *View) Retention(name string) (r Retention, own bool, err error) {
 	s, _, err := v.state(name)
 	if err != nil {

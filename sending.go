@@ -11,13 +11,14 @@ import (
 	"github.com/aof2/aof/internal/unsent"
 )
 
-// Sending says to which servers a store sends its records, and how far they have come. Package aofclient and the verb
-// aof send call Keep and Note. A program needs Servers and Stop, and Keep if it appends before it begins to send.
+// Sending is the store-and-forward state of a store: the servers to which it sends its records, and the progress for
+// each. Package aofclient and the command aof send call Keep and Note. An application needs only Servers and Stop, and
+// Keep if it appends before it starts sending.
 //
-// Retention trims no record that a server still has to get. If the store runs out of room for that reason, appends fail
-// with a *FullError that names the server. Stream.TrimBefore, DeleteStream and Forget do not wait for any server.
+// Retention trims no record that a server has yet to receive. If the store runs out of space for that reason, appends
+// fail with a *FullError that names the server. Stream.TrimBefore, DeleteStream and Forget do not wait for any server.
 //
-// A Sending has nothing to close, and any number of goroutines and processes may use it. It works until its store or
+// A Sending needs no closing, and is safe for use by multiple goroutines and processes. It works until its store or
 // view is closed. An open store sees each change within a few seconds.
 type Sending struct {
 	files unsent.Files
@@ -26,27 +27,27 @@ type Sending struct {
 	err   error // why there is no directory
 }
 
-// Sending returns what the store knows of the servers that it sends to.
+// Sending returns the store's store-and-forward state.
 func (s *Store) Sending() *Sending {
 	life := present(s)
 	log := unsent.Log{Journal: life.journal, Ledger: life.ledger}
 	return &Sending{files: unsent.Files{FS: s.fs}, log: log, now: life.opts.Now}
 }
 
-// Sending is Store.Sending for a directory, whether a program has the store open or not. Its changes are all that is
-// ever written through a View.
+// Sending is like [Store.Sending] for the view's directory, whether or not a program has the store open. It is the only
+// way to write through a View.
 func (v *View) Sending() *Sending {
 	log := unsent.Log{Journal: v.loaded.journal, Ledger: v.loaded.ledger}
 	return &Sending{files: unsent.Files{FS: v.fs}, log: log, now: v.opts.Now, err: v.needsDir("sending")}
 }
 
-// Keep makes retention keep the records of some streams until they are safe at a server, in this life of the store and
-// in all later ones. server is any name for it, such as its URL. names are as StoreReaderOptions.Names, and add to
-// those of earlier calls. The order is durable when Keep returns. A backup has it too, and a bucket does not.
+// Keep makes retention keep the records of the named streams until they are safe at a server, across restarts. The
+// server can have any name, such as its URL. The names are matched like StoreReaderOptions.Names, and add to those of
+// earlier calls. The setting is durable when Keep returns. It is copied to backups, but not to the bucket.
 //
-// A trim that is under way at the call can still take records that were beyond their limits before it. Each machine
-// of a pair needs its own call. Calls for one server take turns, also between processes. A call fails if others
-// hold it up for ten seconds.
+// A trim that is in progress during the call can still remove records that were already beyond their limits. Each
+// machine of a pair needs its own call. Calls for one server are serialised, even across processes, and a call fails if
+// others block it for ten seconds.
 func (g *Sending) Keep(server string, names []string) error {
 	if g.err != nil {
 		return g.err
@@ -57,8 +58,8 @@ func (g *Sending) Keep(server string, names []string) error {
 	return sendingError(server, g.files.Keep(unsent.Order{Server: server, Names: names, SinceMs: g.now().UnixMilli()}))
 }
 
-// Stop says that the store sends no more to a server. Retention then trims records whether that server has them or not.
-// ErrNotFound: the store does not send there.
+// Stop records that the store no longer sends to a server. Retention then trims records whether or not that server has
+// them. Stop returns ErrNotFound if the store does not send to that server.
 func (g *Sending) Stop(server string) error {
 	if g.err != nil {
 		return g.err
@@ -76,32 +77,33 @@ func sendingError(server string, err error) error {
 	return fmt.Errorf("note what is sent to %s: %w", server, translate(err))
 }
 
-// SendNote is the news of an attempt to send.
+// SendNote is the outcome of an attempt to send.
 type SendNote struct {
-	Streams []SentStream // other streams stay as they were noted
-	Err     error        // why the attempt failed; nil if the server has just answered
-	Stopped string       // why the server does not take some streams, although it answers; "" if it takes all
+	Streams []SentStream // streams that are not listed keep their saved state
+	Err     error        // why the attempt failed; nil if the server has just responded
+	Stopped string       // why the server, although reachable, refuses some streams; "" if it accepts all
 }
 
-// SentStream says how far a server has one stream.
+// SentStream describes how much of one stream a server has.
 type SentStream struct {
 	Stream string    // the name at the sender
 	Sent   Cursor    // the last record that the server has; zero if none
 	Safe   Cursor    // the last record that counts as sent: it is in the server's bucket, if there is one
 	Gaps   []SentGap // Note adds them to the earlier ones, and keeps the last eight
-	// Into is the stream at the server that gets the records after seq Parted, because the server has other records
-	// there, from another copy of this store. It is "" if the histories have not parted.
+	// Into is the stream on the server that receives the records after seq Parted, because the server already has
+	// different records with those seqs from another copy of this store. It is "" if the histories have not diverged.
 	Into   string
 	Parted Seq
-	// Receipt is an opaque text from the server. It lets a server that has lost its cursors recognize the records.
+	// Receipt is an opaque text from the server. It lets a server that has lost its cursors recognise the records.
 	Receipt string
 }
 
 // SentGap is a range of records that a server lacks, and that the sender does not have any more.
 type SentGap struct{ First, Last Seq }
 
-// Note saves how far a server has come, so that retention may trim what is safe. It rewrites a file of about 150 bytes
-// a stream. If that fails, retention keeps more. ErrNotFound: Keep was not called, or Stop was.
+// Note saves the progress for a server, so that retention may trim the records that are safe there. It rewrites a file
+// of about 150 bytes per stream. If that fails, retention keeps more. Note returns ErrNotFound if Keep has not been
+// called, or Stop has.
 func (g *Sending) Note(server string, news SendNote) error {
 	if g.err != nil {
 		return g.err
@@ -132,20 +134,20 @@ func (g *Sending) Note(server string, news SendNote) error {
 	}))
 }
 
-// SendState says how far a server has the records of the store, as far as that was noted.
+// SendState is the progress of store-and-forward to one server, as last saved by [Sending.Note].
 type SendState struct {
 	Server  string
 	Names   []string  // as for Keep
 	Since   time.Time // of the first call of Keep
-	Reached time.Time // when the server was last noted to answer; zero if never
+	Reached time.Time // the last saved time at which the server responded; zero if never
 	Failed  time.Time // when the last attempt failed; zero if it did not
 	Failure string    // why it failed
 	Unsent  uint64    // the sum for all Streams
-	Kept    uint64    // the same
+	Kept    uint64    // the sum for all Streams
 	Streams []SendStreamState
 
 	Stopped      string    // as in SendNote
-	StoppedSince time.Time // since when Stopped is not empty
+	StoppedSince time.Time // when Stopped became non-empty
 
 	Receipts map[string]string // SentStream.Receipt, by the names of the streams that have one
 }
@@ -162,7 +164,7 @@ type SendStreamState struct {
 }
 
 // Servers lists the servers that the store sends to, sorted by name, with their streams in the same order. If the file
-// of a server is damaged, its name stands for the server, and all streams are kept.
+// of a server is damaged, the file's name is listed as the server, and retention keeps all streams.
 func (g *Sending) Servers() ([]SendState, error) {
 	if g.err != nil {
 		return nil, nil // a bucket sends nothing

@@ -9,7 +9,7 @@ import (
 	"github.com/aof2/aof/internal/mover"
 )
 
-// Stats returns the counters since Open and the present sizes.
+// Stats returns the counters since Open and the current sizes.
 func (s *Store) Stats() Stats {
 	if s = present(s); s.follower != nil {
 		return s.follower.stats(s)
@@ -64,7 +64,7 @@ func (s *Store) Stats() Stats {
 }
 
 // DiskSpace returns how many bytes are available to the store on the file system of its directory, and the total size
-// of that file system. As for df, space that is reserved for root counts in neither.
+// of that file system. As for df, space that is reserved for root is excluded from both.
 func (s *Store) DiskSpace() (free, total int64, err error) {
 	usage := s.fs.Usage
 	if life := present(s); life.room != nil {
@@ -84,8 +84,8 @@ type Histogram struct {
 // Bucket counts the values that are at most Upper and above the previous bucket's bound.
 type Bucket struct{ Upper, Count uint64 }
 
-// Quantile returns a value that a share q (0 to 1) of the values do not exceed, or 0 if there are none. It is at most a
-// quarter above the exact quantile.
+// Quantile returns a value that a fraction q (0 to 1) of the values do not exceed, or 0 if there are none. It is at
+// most a quarter above the exact quantile.
 func (h Histogram) Quantile(q float64) uint64 {
 	rank := max(1, min(h.Count, uint64(q*float64(h.Count)+0.999999)))
 	for _, b := range h.Buckets {
@@ -128,13 +128,13 @@ type Queue struct {
 
 // Queues are the queues of background work, in the order in which records pass through them.
 type Queues struct {
-	Prepare Queue // hot files to be made ready for appends
-	Seal    Queue // complete hot files to be sealed
-	Cut     Queue // sealed hot files with records that are in no pack; none with HotOnly
+	Prepare Queue // journal files to be made ready for appends
+	Seal    Queue // complete journal files to be sealed
+	Cut     Queue // sealed journal files to be compressed into packs; none with HotOnly
 	Upload  Queue // packs that are not in the bucket yet; none without a bucket
 	Merge   Queue // packs to be merged, counted from when they were chosen
 	Erase   Queue // objects that are no longer needed
-	Hydrate Queue // packs to be brought back to the local disk
+	Hydrate Queue // packs to be downloaded to the local disk
 }
 
 // queues converts the queues of an open store to their public form.

@@ -27,7 +27,7 @@ const (
 	maxRemoteFetches = 32
 )
 
-// Store is an open directory of streams. Any number of goroutines may call its methods.
+// Store is an open directory of streams. It is safe for concurrent use by multiple goroutines.
 type Store struct {
 	dir  string
 	opts Options
@@ -80,7 +80,7 @@ func (s *Store) OpenStream(ctx context.Context, name string, o *StreamOptions) (
 	}
 }
 
-// Stream returns the handle of a stream, always the same one. ErrNotFound: there is no stream of
+// Stream returns the handle of a stream, which is always the same one. It returns ErrNotFound if there is no stream of
 // that name.
 func (s *Store) Stream(ctx context.Context, name string) (*Stream, error) {
 	if f := s.follower; f != nil && s == f.front {
@@ -152,8 +152,8 @@ func (st *Stream) keep() {
 }
 
 // DeleteStream deletes a stream, frees its name, and returns when the deletion is durable. A stream created later under
-// the same name is a different one. Disk space is freed when the hot files and packs with its records are removed or
-// rewritten.
+// the same name is a different one. Disk space is freed when the journal files and packs with its records are removed
+// or rewritten.
 func (s *Store) DeleteStream(ctx context.Context, name string) error {
 	if err := inTurn(ctx, &s); err != nil {
 		return err
@@ -203,8 +203,8 @@ func (s *Store) delete(ctx context.Context, name string, find func(*catalog.Cata
 	return s.settled(ctx, t)
 }
 
-// Seal completes the open hot file and returns when it and all files before it are sealed:
-// immutable, with a run index and the digests of their streams.
+// Seal closes the open journal file and returns when it and all earlier files are sealed: immutable, with an index and
+// the digests of their streams.
 func (s *Store) Seal(ctx context.Context) error {
 	if err := inTurn(ctx, &s); err != nil {
 		return err
@@ -254,23 +254,22 @@ func (s *Store) Seal(ctx context.Context) error {
 	}
 }
 
-// Options returns the options that the store works with: every limit that was zero has its value. Another store can be
-// opened with them.
+// Options returns the options in effect, with defaults in place of zero limits. Another store can be opened with them.
 func (s *Store) Options() Options {
 	o := present(s).opts
 	o.systemClock, o.fitted = false, false // the caller may set another clock in the copy
 	return o
 }
 
-// OnEvent registers told to be called for every [Event] from now on, until stop is called. It is called after
-// [Options].OnEvent and on the same terms. When stop has returned, told is no longer running, so told must not call
-// stop.
+// OnEvent registers the function told, which is called for every [Event] until stop is called. It runs after
+// [Options].OnEvent and under the same rules. The function stop waits until told is no longer running, so told must not
+// call stop.
 func (s *Store) OnEvent(told func(Event)) (stop func()) { return s.events.tell(told) }
 
 // Writable returns nil if the store accepts appends. Otherwise it returns the reason: ErrClosed, ErrReadOnly, a
-// *FullError as long as no background work of the store may make room, and with a lease WouldBlock(BlockLease) or
-// ErrFenced. If only large appends are refused, FullError.Fits says which size still fits. Writable is for health
-// checks; an append needs no such check.
+// *FullError if no background work can free space, and with a lease ErrFenced or a WouldBlockError with BlockLease. If
+// only large appends are refused, FullError.Fits is the size that still fits. Writable is for health checks; an append
+// needs no such check.
 func (s *Store) Writable() error {
 	if err := notInTurn(s); err != nil {
 		return err
@@ -282,8 +281,8 @@ func (s *Store) Writable() error {
 	return s.fits(s.refusal(s.journal.Refuses()))
 }
 
-// Full returns a *FullError if there is no room for another hot file, and no background work of the store may make
-// room. Appends then fail already, or as soon as the prepared files are used up. See Writable.
+// Full returns a *FullError if there is no space for another journal file and no background work can free any. Appends
+// then fail, at the latest once the prepared files are used up. See [Store.Writable].
 func (s *Store) Full() error {
 	s = present(s)
 	if err := s.use(context.Background()); err != nil || s.follower != nil {
@@ -305,7 +304,7 @@ func (s *Store) fits(err error) error {
 	return err
 }
 
-// Recovery says what Open found.
+// Recovery returns what Open found.
 func (s *Store) Recovery() Recovery { return present(s).recovery }
 
 // use refuses calls on a closed store or with a context that has ended.

@@ -16,8 +16,9 @@ import (
 	"github.com/aof2/aof/internal/memory"
 )
 
-// SendersStream is the stream in which a server notes how far it has the records of stores that send to it. Leave it
-// alone: without it, senders send their records a second time. A StoreReader reads it only if Names has this very name.
+// SendersStream is the stream in which a server records the store-and-forward progress of each store that sends to it.
+// Do not change it: without it, senders send their records a second time. A StoreReader reads it only if Names contains
+// its exact name.
 const SendersStream = "_aof.sent"
 
 // IsReservedStream reports whether a server keeps its own state in the stream of that name, as it does in
@@ -25,8 +26,8 @@ const SendersStream = "_aof.sent"
 // has its exact name. The methods of a Store do not refuse it, so a program that changes every stream must skip it.
 func IsReservedStream(name string) bool { return catalog.IsReserved(name) }
 
-// StoreReaderOptions say which records a StoreReader reads. The zero value reads all streams from the oldest record on,
-// and then follows the store, including streams that are created later.
+// StoreReaderOptions specify which records a StoreReader reads. The zero value reads all streams from the oldest record
+// on, and then waits for new records, including those of streams that are created later.
 type StoreReaderOptions struct {
 	// Which streams to read. A stream must meet all of these conditions. They are checked once for each stream.
 	Prefix string // the name has this prefix
@@ -43,8 +44,9 @@ type StoreReaderOptions struct {
 	After    Position  // after this position; ErrDiverged if another record is there now
 	FromTime time.Time // in each stream, the first record that the store accepted at this time or later
 	Last     uint64    // this many records before the end, as it is when the reader begins
-	// FromSeq returns the record with which a stream begins, for a consumer that saves a cursor for each stream. begin
-	// is the stream's Begin. Nothing is compared, and a seq below the oldest record means that one.
+	// FromSeq returns the seq at which to begin a stream, for a consumer that saves a cursor for each stream. The
+	// argument begin is the result of Stream.Begin. Divergence is not checked, and a seq below the oldest record
+	// selects the oldest.
 	FromSeq func(name string, begin Cursor) Seq
 
 	ToNewest bool // end, with io.EOF, after the newest record at the time of the call
@@ -85,11 +87,11 @@ func (o *StoreReaderOptions) selects(name string) bool {
 	return strings.HasPrefix(name, o.Prefix) && (o.Names == nil || slices.ContainsFunc(o.Names, named)) && (o.Only == nil || o.Only(name))
 }
 
-// StreamRecord is a record with the stream that it is in.
+// StreamRecord is a record together with its stream.
 type StreamRecord struct {
 	Record
 	Stream string
-	Place  uint64 // among the records of all streams; see [Reader.Place]
+	Place  uint64 // global position: see [Reader.Place]
 
 	store uint64
 	id    uint32
@@ -118,9 +120,10 @@ func (r StreamRecord) WithPosition(p Position) StreamRecord {
 	return r
 }
 
-// Read yields the records of all streams, or of those that the options select, in the order in which the store accepted
-// them. Records written in format 1, before an upgrade, come first, stream by stream. The caller may keep the records.
-// The loop ends where the options say, when ctx ends, or after it has yielded an error. Nothing has to be closed.
+// Read returns an iterator over the records of all streams, or of those that the options select, in the order in which
+// the store accepted them. Records written in format 1, before an upgrade, come first, stream by stream. The caller may
+// keep the records. The loop ends at the end set in the options, when ctx ends, or after it has yielded an error.
+// Nothing has to be closed.
 //
 //	for rec, err := range store.Read(ctx, aof.StoreReaderOptions{Prefix: "orders/", After: saved}) {
 //		...
@@ -145,15 +148,15 @@ func (s *Store) Read(ctx context.Context, o StoreReaderOptions) iter.Seq2[Stream
 	}
 }
 
-// StoreReader reads the durable records of many streams in the order in which the store accepted them. It belongs to
-// one goroutine at a time.
+// StoreReader reads the durable records of many streams in the order in which the store accepted them. It is not safe
+// for concurrent use.
 //
-// Records that were trimmed, or whose stream was deleted, while no StoreReader was open are skipped without an error.
-// So keep records for longer than a consumer may be away. If records are trimmed before an open StoreReader has read
+// Records that were trimmed, or whose stream was deleted, while no StoreReader was open are skipped without an error,
+// so retain records for longer than a consumer may be down. If records are trimmed before an open StoreReader has read
 // them, it returns a *TrimmedError. Damage is reported as a *CorruptError, as by a Reader. After either error, the next
 // call continues after the missing records.
 //
-// A StoreReader holds one record ahead for each stream that has records in a hot file, or in the same pack as the
+// A StoreReader holds one record ahead for each stream that has records in a journal file, or in the same pack as the
 // record that comes next. That takes at most 16 KiB for each of these streams, unless their records are larger.
 type StoreReader struct {
 	j       *journal.Journal
@@ -211,7 +214,7 @@ func (s *Store) Reader(ctx context.Context, o StoreReaderOptions) (*StoreReader,
 	return r, err
 }
 
-// StoreReader is Store.Reader for the records of the view; after the last one it returns io.EOF.
+// StoreReader is like [Store.Reader] for the records of the view; after the last one it returns io.EOF.
 func (v *View) StoreReader(ctx context.Context, o StoreReaderOptions) (*StoreReader, error) {
 	if o.InBucket && v.bucket == nil {
 		return nil, errViewInBucket
@@ -224,10 +227,10 @@ func (v *View) StoreReader(ctx context.Context, o StoreReaderOptions) (*StoreRea
 	return r, err
 }
 
-// TryNext returns the next record if it is in memory. Otherwise it starts fetching the records that decide which comes
-// next, and returns WouldBlock(Hydration), or WouldBlock(Tail) if there is no further record yet. After the end that
-// the options set it returns io.EOF. With Types, it also returns WouldBlock(Hydration) after it has passed some
-// thousand records.
+// TryNext returns the next record if it is in memory. Otherwise it returns a WouldBlockError: with BlockHydration after
+// starting to fetch the records that determine which is next, or with BlockTail if there is no further record yet. With
+// Types, it also returns BlockHydration after skipping a few thousand records. At the end set in the options it returns
+// io.EOF.
 func (r *StoreReader) TryNext() (rec StreamRecord, err error) {
 	for range mostPassed {
 		if rec, err = r.next((*Reader).tryNext); err != errPassed {
@@ -238,7 +241,7 @@ func (r *StoreReader) TryNext() (rec StreamRecord, err error) {
 }
 
 // Next returns the next record. It reads from the disk in the calling goroutine, and waits for the bucket, or for a new
-// record, until ctx ends or the store closes. After the end that the options set it returns io.EOF.
+// record, until ctx ends or the store closes. At the end set in the options it returns io.EOF.
 func (r *StoreReader) Next(ctx context.Context) (StreamRecord, error) {
 	for {
 		if ctx.Err() != nil {
@@ -262,8 +265,8 @@ func (r *StoreReader) Next(ctx context.Context) (StreamRecord, error) {
 	}
 }
 
-// All yields the records that Next would return. It stops at the end that the options set, and after yielding an error.
-// Each record is valid until the loop asks for the next one: [Store.Read] copies them.
+// All yields the records that Next would return. It stops at the end set in the options, and after yielding an error.
+// Each record is valid until the next iteration; [Store.Read] copies them.
 func (r *StoreReader) All(ctx context.Context) iter.Seq2[StreamRecord, error] {
 	return func(yield func(StreamRecord, error) bool) {
 		for {
@@ -373,9 +376,9 @@ func (r *StoreReader) goOn() {
 }
 
 // Position returns the position right after the last record returned. If the reader has returned none, it is the
-// position where the reader begins or, after io.EOF, the position after all records that there were. The last record
+// position where the reader begins or, after io.EOF, the position after all records that existed then. The last record
 // returned stays valid. With Types, a call that returns no record moves the position over the records that it has
-// passed.
+// skipped.
 func (r *StoreReader) Position() Position {
 	if s := r.last; s != nil {
 		return Position{Store: r.id, Place: s.place, ID: s.ordinal, Record: s.reader.Cursor()}

@@ -14,22 +14,22 @@ import (
 	"github.com/aof2/aof/internal/segment"
 )
 
-// Ack says when an append returns.
+// Ack is the durability level at which an append is acknowledged.
 type Ack uint8
 
-// The levels of acknowledgement. The zero value is the durable one.
+// The acknowledgement levels. The zero value is AckDurable.
 const (
-	// AckDurable: when the records have been synced.
+	// AckDurable acknowledges records once they have been fsynced.
 	AckDurable Ack = iota
-	// AckAccepted: when the records have their seqs and are in memory. A crash of the process can lose them. WaitDurable
-	// waits until they are synced.
+	// AckAccepted acknowledges records once they have their seqs and are in memory. A crash of the process can lose
+	// them. WaitDurable waits until they are fsynced.
 	AckAccepted
-	// AckBucket: when the records are durable, and the bucket has them. No lost disk or machine takes them back. The
-	// append asks for an upload and waits for it: see WaitInBucket.
+	// AckBucket acknowledges records once they are durable and in the bucket, where they survive the loss of the disk
+	// or the machine. The append starts an upload and waits for it: see [Stream.WaitInBucket].
 	AckBucket
 )
 
-// String is the level in one word.
+// String returns the level as one word.
 func (a Ack) String() string {
 	switch a {
 	case AckDurable:
@@ -46,21 +46,19 @@ func (a Ack) String() string {
 type Entry struct {
 	Data []byte // copied by the append; may be empty
 
-	// EventTime is a time of the caller's own, kept to the nanosecond next to the time that the
-	// store assigns. Records are neither ordered nor searched by it. Its location is not kept; the
-	// zero Time means none.
+	// EventTime is an optional time from the caller, stored to the nanosecond beside the time that the store assigns.
+	// Records are neither ordered nor searched by it. Its location is not stored; the zero Time means none.
 	EventTime time.Time
 
-	// Type says what kind of record this is, such as "order.paid". Readers can ask for some types only. It is UTF-8
-	// without control characters, of at most MaxType bytes. The empty type means none.
+	// Type is the kind of record, such as "order.paid". Readers can filter by type. It is UTF-8 without control
+	// characters, of at most MaxType bytes. The empty type means none.
 	Type string
 
-	// Headers say something about the record, such as its cause. They keep their order, and no two have the same name.
+	// Headers are metadata about the record, such as its cause. They keep their order, and their names must be unique.
 	Headers []Header
 }
 
-// Batch is a group of records that are appended together: after a crash either all of them are
-// there or none.
+// Batch is a group of records that are appended atomically: after a crash, either all of them exist or none does.
 type Batch struct {
 	Records []Entry
 
@@ -80,7 +78,7 @@ func recordRoom(size int64) int64 {
 	return size - segment.FrameLength(1, segment.TimeAttributeBytes) - segment.FrameAlign
 }
 
-// Stream is a named sequence of records. Any number of goroutines may call its methods.
+// Stream is a named sequence of records. It is safe for concurrent use by multiple goroutines.
 type Stream struct {
 	store    *Store
 	lane     *journal.Lane
@@ -94,7 +92,7 @@ type Stream struct {
 // Name returns the stream's name.
 func (st *Stream) Name() string { return st.name }
 
-// Delete is [Store.DeleteStream] for exactly this stream. If the stream has been deleted already, Delete returns
+// Delete is like [Store.DeleteStream] for exactly this stream. If the stream has been deleted already, Delete returns
 // ErrNotFound, even if a later stream has the same name.
 func (st *Stream) Delete(ctx context.Context) error {
 	if err := streamInTurn(ctx, &st); err != nil {
@@ -130,20 +128,20 @@ func bounds(j *journal.Journal, l *journal.Lane) Bounds {
 	return Bounds{First: Seq(first), Durable: Seq(durable), Next: Seq(next)}
 }
 
-// TryAppend accepts the records as one batch, or refuses them without effect. It returns the seq of
-// the first record; the others follow. It copies the records and never waits for the disk, so they
-// are accepted but not durable yet: use WaitDurable for that.
+// TryAppend accepts the records as one batch, or refuses them without effect. It returns the seq of the first record;
+// the others follow consecutively. It copies the records and never waits for the disk, so they are not durable yet: use
+// WaitDurable for that.
 //
-// ErrWouldBlock: wait for the error's Ready and try again. ErrTooLarge: the batch never fits.
-// ErrFull: there is no room. ErrReadOnly: the store accepts no more appends. ErrNotFound: the
-// stream has been deleted. ErrInvalid: there are no records. ErrClosed.
+// After ErrWouldBlock, wait for the error's Ready channel and try again. The other errors are ErrTooLarge (the batch
+// can never fit), ErrFull (there is no space), ErrReadOnly, ErrNotFound (the stream has been deleted), ErrInvalid
+// (there are no records) and ErrClosed.
 func (st *Stream) TryAppend(recs ...[]byte) (Seq, error) {
 	t, err := st.try(journal.Batch{Records: recs}, false, nil)
 	return Seq(t.First), err
 }
 
-// Append appends the records as one batch and returns when they are durable, with the seq of the
-// first. If there is no room it waits, in order with all other waiting appends.
+// Append appends the records as one batch and returns when they are durable, with the seq of the first. Under
+// backpressure it waits, in order with all other waiting appends.
 //
 // If Append returns seq 0 with an error, nothing was appended. If it returns another seq with an error, the error is an
 // *UnsettledError: the records were accepted, but the wait for their durability ended early. Do not append them again.
@@ -158,8 +156,8 @@ func (st *Stream) Append(ctx context.Context, recs ...[]byte) (Seq, error) {
 	return st.append(ctx, b, AckDurable)
 }
 
-// TryAppendBatch is TryAppend for a Batch, whose Ack it ignores. If ExpectNext is not the stream's
-// Next, it returns a *MismatchError. It also has the errors of [Entry.Check].
+// TryAppendBatch is like TryAppend for a Batch, whose Ack it ignores. If ExpectNext is not the stream's Next, it
+// returns a *MismatchError. It also returns the errors of [Entry.Check].
 func (st *Stream) TryAppendBatch(b *Batch) (Seq, error) {
 	batch, err := b.journal()
 	if err != nil {
@@ -169,11 +167,12 @@ func (st *Stream) TryAppendBatch(b *Batch) (Seq, error) {
 	return Seq(t.First), err
 }
 
-// AppendBatch is Append for a Batch, and returns when its Ack says. If ExpectNext is not the
-// stream's Next, or no longer is after waiting for room, it returns a *MismatchError.
+// AppendBatch is like Append for a Batch, and returns when the records have reached the level b.Ack. If ExpectNext is
+// not the stream's Next, or no longer is after waiting under backpressure, it returns a *MismatchError.
 //
 // AckBucket is refused without effect if the store has no bucket (ErrInvalid), or is known to have lost it to another
-// store (ErrFenced). Once the records are accepted, the errors are those of WaitInBucket, and come with the seq.
+// store (ErrFenced). Once the records are accepted, the errors are those of WaitInBucket, and are returned with the
+// seq.
 func (st *Stream) AppendBatch(ctx context.Context, b *Batch) (Seq, error) {
 	if b == nil {
 		b = &Batch{}
@@ -308,8 +307,8 @@ func unsettled(t journal.Ticket, records int, err error) error {
 
 // WaitDurable returns when record seq and all records before it are durable. The wait ends early if ctx ends, or if the
 // store fails or is closed (ErrReadOnly, ErrClosed). WaitDurable then returns an *UnsettledError, because the record
-// was accepted; after a failure or Close, the next Open shows whether it survived. ErrInvalid: no such record has been
-// accepted.
+// was accepted; after a failure or Close, the next Open shows whether it survived. It returns ErrInvalid if no such
+// record has been accepted.
 func (st *Stream) WaitDurable(ctx context.Context, seq Seq) error {
 	st = st.present()
 	b := st.Bounds()
@@ -328,11 +327,11 @@ func (st *Stream) WaitDurable(ctx context.Context, seq Seq) error {
 }
 
 // TrimBefore removes the records below seq and returns when the trim is durable. With the stream's Next as seq it
-// empties the stream; the seqs continue where they were. A seq at or below First changes nothing; one above Next is
+// empties the stream; the seqs continue where they were. A seq at or below First changes nothing; one above Next gives
 // ErrInvalid.
 //
 // A reader whose next record is below seq gets a *TrimmedError, at the latest after the records that it had already
-// fetched. Disk space is freed in whole hot files and packs, not record by record.
+// fetched. Disk space is freed in whole journal files and packs, not record by record.
 func (st *Stream) TrimBefore(ctx context.Context, seq Seq) error {
 	if err := streamInTurn(ctx, &st); err != nil {
 		return err
@@ -378,7 +377,7 @@ func allDecided(ctx context.Context, s *Store) error {
 	return nil
 }
 
-// Reader returns a reader of the stream's records: the durable ones, unless the options ask for others as well. With
+// Reader returns a reader of the stream's records: the durable ones, unless the options select others too. With
 // FromTime, if the record is only in the bucket, Reader waits for the bucket; to wait with a context, use Read or
 // SeqAt.
 func (st *Stream) Reader(o ReaderOptions) (*Reader, error) {

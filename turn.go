@@ -12,48 +12,49 @@ import (
 	"github.com/aof2/aof/internal/tier/cold"
 )
 
-// Turn says which machine takes the appends of a store that several machines share: see Options.Lease.
+// Turn describes the leadership of a store that several machines share: see Options.Lease. Only the leader accepts
+// appends.
 //
-// While the leader's lease has run out, Try calls that would change the store return WouldBlock(BlockLease), and their
-// twins wait. Once another machine has taken over, they fail with ErrFenced. Then close the store and open it again:
-// Open waits for the next turn.
+// While the leader's lease is expired, Try calls that would change the store return a WouldBlockError with BlockLease,
+// and their blocking forms wait. After a failover to another machine, they fail with ErrFenced. Close the store then
+// and open it again: Open waits until this machine is the leader again.
 type Turn struct {
 	Lease  time.Duration // of the leader; 0 if there is none
-	Leads  bool          // this store has the turn; also true without a lease
-	Lapsed bool          // it leads, its lease has run out, and appends wait for the bucket
-	Left   time.Duration // of its lease, if it leads
-	Lost   error         // is ErrFenced once another machine has taken over
+	Leads  bool          // this store is the leader; also true without a lease
+	Lapsed bool          // it is the leader, but its lease has expired and appends wait for the bucket
+	Left   time.Duration // the remaining time of its lease, if it is the leader
+	Lost   error         // matches ErrFenced once another machine has taken over
 
-	Leader, Address string // of the leader, as far as they are known; this machine's if it leads
+	Leader, Address string // of the leader (which may be this machine), if they are known
 
-	TookOver   time.Time // when this life took over; zero if it did not
-	From       string    // the machine that it took over from
-	HandedOver bool      // that machine had uploaded everything and given its lease back
+	TookOver   time.Time // when this store took over as leader; zero if it has not since Open
+	From       string    // the previous leader
+	HandedOver bool      // that machine had uploaded everything and released its lease
 
-	// Stale says why this machine may be out of date: it has been replaced, or for three leases it has neither renewed
-	// its lease nor read the bucket to the end. It is nil otherwise. See also [Store.ConfirmCurrent].
+	// Stale explains why this machine may be out of date: it has been replaced, or for three leases it has neither
+	// renewed its lease nor read the bucket to the end. It is nil otherwise. See also [Store.ConfirmCurrent].
 	Stale error
 
-	Behind  time.Duration // on a follower: since when it may lack records that the bucket has
-	Problem error         // on a follower: why it could not take over; on a leader: why its lease has run out
+	Behind  time.Duration // on a follower: the replication lag; it may lack records uploaded within this time
+	Problem error         // on a follower: why it could not take over; on a leader: why its lease expired
 
-	Followers []Follower // on the leader: the machines that wait for their turn, by name
+	Followers []Follower // on the leader: the standby machines, sorted by name
 
 	// Changed is closed when Leads, Lapsed, Lost or Leader changes, or the store is closed.
 	Changed <-chan struct{}
 }
 
-// Follower is a machine that waits for its turn, as it last described itself in the bucket.
+// Follower describes a standby machine, according to the last status report that it wrote to the bucket.
 type Follower struct {
 	Name, Address string
-	Seen          time.Duration // how long ago its description last changed, by the leader's clock; it does each minute
-	Behind        time.Duration // as in its own Turn
+	Seen          time.Duration // time since its report last changed (every minute), by the leader's clock
+	Behind        time.Duration // its replication lag: see Turn.Behind
 	Problem       string        // why it could not take over; "" if it could
 	Kept          uint64        // rolled-back records on its disk: see [ListKept]
 	AccessDiffers bool          // its Options.AccessDigest differs from the leader's
 }
 
-// Turn says whether it is this machine's turn. It makes no request and does not wait.
+// Turn returns the current leadership state. It makes no request and does not wait.
 func (s *Store) Turn() Turn {
 	if s = present(s); s.follower != nil {
 		return s.follower.turn()

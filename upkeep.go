@@ -10,14 +10,14 @@ import (
 	"github.com/aof2/aof/internal/fsys"
 )
 
-// Reclaim returns when all data that can no longer be read is off the disk: hot files and packs that hold only trimmed
-// records and records of deleted streams. It also removes the free files that are kept for later appends, which then
-// need new files. And it removes the old bytes that a reused file still holds after the end of its new data.
+// Reclaim removes all data that can no longer be read from the disk, and returns when that is done: journal files and
+// packs that hold only trimmed or deleted records. It also removes the recycled files that are kept for later appends,
+// which then need new files, and the stale bytes that a reused file holds after the end of its new data.
 //
-// While it is open, the store removes unreadable hot files and packs by itself; only Reclaim does the other two things.
-// Reclaim is for programs that trim and then close the store, or that need the space at once. It does not touch files
-// and packs with a record that can still be read, or objects in the bucket. It rolls the open hot file only if that is
-// a reused file. If something could not be removed, the error says why.
+// An open store removes unreadable journal files and packs automatically; only Reclaim does the rest. It is for
+// programs that trim and then close the store, or that need the space at once. It does not touch files and packs with a
+// readable record, or objects in the bucket. It closes the open journal file only if that is a reused file. If
+// something could not be removed, the error explains why.
 func (s *Store) Reclaim(ctx context.Context) error {
 	if err := inTurn(ctx, &s); err != nil {
 		return err
@@ -51,12 +51,12 @@ func (s *Store) Reclaim(ctx context.Context) error {
 	return nil
 }
 
-// CatchUp returns when the hot files that waited to be cut at Open lie in packs. It does not wait for
-// files that were sealed since, for files that cannot be read, or for the bucket. If a cut fails, the
-// error says why. With HotOnly it does nothing.
+// CatchUp waits until the journal files that were awaiting compression at Open have been compressed into packs, or
+// returns the error that prevents it. It does not wait for files that were sealed since, for unreadable files, or for
+// the bucket. With HotOnly it does nothing.
 //
-// Cuts happen by themselves while the store is open, but Close abandons the one in progress. So a
-// program that has the store open only for a moment at a time calls CatchUp before Close.
+// An open store compresses files automatically, but Close abandons the one in progress. A program that opens the store
+// only briefly should therefore call CatchUp before Close.
 func (s *Store) CatchUp(ctx context.Context) error {
 	s = present(s)
 	if err := s.use(ctx); err != nil || s.opts.HotOnly || s.follower != nil {

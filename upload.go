@@ -15,16 +15,16 @@ import (
 	"github.com/aof2/aof/internal/mover"
 )
 
-// Upload returns when the bucket has every record that was accepted before the call, and every stream creation,
-// deletion, trim and limit decided before it, so that a restore gives back the store as it was. It does not wait for
-// later appends. It uploads the sealed files first, which may free the space for the next step. Then, if the open hot
+// Upload waits until the bucket has every record that was accepted before the call, and every earlier stream creation,
+// deletion, trim and change of limits, so that a restore recreates the store as it was. It does not wait for later
+// appends. It uploads the sealed files first, which may free the space for the next step. Then, if the open journal
 // file has records, it seals and uploads that file.
 //
 // Work that failed before is retried at once, and Upload returns an error if it fails again: ErrFenced if the bucket
-// belongs to another store, ErrUnavailable if it does not answer or its server does not honour conditional puts,
-// ErrFull if there is no room to cut files, and a *MissingError if the bucket is at a new address and lacks objects
-// that exist nowhere else. Packs that do not verify, and missing records that were not given up, are skipped and named
-// in the error. That error is ErrCorrupt, and the bucket has everything else. ErrInvalid: the store has no bucket, or
+// belongs to another store, ErrUnavailable if it does not respond or its server does not honour conditional writes,
+// ErrFull if there is no space for new packs, and a *MissingError if the bucket is at a new address and lacks objects
+// that exist nowhere else. Damaged packs, and missing records that were not marked as lost, are skipped and named in an
+// ErrCorrupt error; the bucket then has everything else. Upload returns ErrInvalid if the store has no bucket, or
 // HotOnly is set.
 func (s *Store) Upload(ctx context.Context) error {
 	if err := inTurn(ctx, &s); err != nil {
@@ -215,16 +215,16 @@ func (s *Store) uploadErr() error {
 }
 
 // CheckBucket checks that the bucket is reachable and still belongs to this store. If the bucket has lost its snapshot,
-// the store writes the snapshot again. Without CheckBucket, the store notices such trouble only when it has something
+// the store writes the snapshot again. Without CheckBucket, the store notices such problems only when it has something
 // to upload, which can be weeks later. The result is also in Stats, as UploadErr and BucketSeen.
 //
-// If the tail of the bucket has lost an object, the store uploads packs in its place.
+// If the journal tail in the bucket has lost an object, the store uploads packs in its place.
 //
-// A check costs two small requests, and two more if there is a tail.
-// Its result is reused: a success for two minutes, a failure for one. If a call
-// comes within twelve seconds of the previous one, as from a caller that polls for a change, results are reused for
-// only ten seconds, and failed work is retried too. So a monitor may call CheckBucket each time before it reads Stats.
-// If ctx has ended, CheckBucket does not wait, and the result appears in Stats later. Without a bucket it returns nil.
+// A check costs two small requests, and two more if there is a journal tail. Its result is reused: a success for two
+// minutes, a failure for one. If a call comes within twelve seconds of the previous one, as from a caller that polls
+// for a change, results are reused for only ten seconds, and failed work is retried too. A monitor may therefore call
+// CheckBucket each time before it reads Stats. If ctx has ended, CheckBucket does not wait, and the result appears in
+// Stats later. Without a bucket it returns nil.
 func (s *Store) CheckBucket(ctx context.Context) error {
 	if s = present(s); s.follower != nil {
 		return s.follower.check(ctx)
@@ -285,16 +285,16 @@ func (u *uploads) uploading(goal *mover.Goal, act uint64, moved bool) (again <-c
 }
 
 // AdoptBucket makes this directory the owner of the bucket, even if a copy of this store, or a store restored from the
-// bucket, has taken the bucket over. That other store can then no longer change the bucket. AdoptBucket first checks
-// that the bucket still has every object that this store has nowhere else, and returns a *MissingError if not. Then it
-// uploads, like Upload. If the bucket belongs to neither this store nor a copy of it, the error is ErrFenced.
+// bucket, has claimed it. That other store can then no longer change the bucket. AdoptBucket first checks that the
+// bucket still has every object that this store has nowhere else, and returns a *MissingError if not. Then it uploads,
+// like Upload. If the bucket belongs to neither this store nor a copy of it, the error is ErrFenced.
 //
-// If the head of the bucket, the object "owner", is missing, AdoptBucket writes it anew. A damaged head has to be
+// If the bucket's manifest, the object "owner", is missing, AdoptBucket writes a new one. A damaged manifest has to be
 // removed first. An empty bucket may be a disk that is not mounted, so it is refused with ErrFenced while records on
 // this disk are damaged, unless Options.NewBucket is set.
 //
-// Call it also to confirm that a store which was copied or moved has no other copy in use: see EventMoved.
-// With a Lease it does no more than that: it never takes the bucket from another machine.
+// Call it also to confirm that a store which was copied or moved has no other copy in use: see EventMoved. With a Lease
+// it does no more than that: it never takes the bucket from another machine.
 func (s *Store) AdoptBucket(ctx context.Context) error {
 	if err := inTurn(ctx, &s); err != nil {
 		return err

@@ -20,10 +20,10 @@ import (
 	"github.com/aof2/aof/internal/tier/cold"
 )
 
-// Verify reads every byte of the journal and of the packs on the disk, and checks all checksums and
-// digests: headers, frames, records, run indexes and footers. The report lists what does not
-// verify. An error means that the verification itself could not go on. Verify uses all processors, and
-// gives way to appends. Complete files are dropped from the page cache first, so that the disk is read.
+// Verify reads every byte of the journal and of the packs on the disk, and checks all checksums and digests: headers,
+// frames, records, indexes and footers. The report lists the damage. An error means that the verification itself could
+// not continue. Verify uses all processors, and yields to appends. Complete files are dropped from the page cache
+// first, so that the disk is read.
 func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 	if f := s.follower; f != nil && s == f.front {
 		return onLife(ctx, f, func(life *Store) (*Report, error) { return life.Verify(ctx, o) })
@@ -63,10 +63,10 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 }
 
 // MissingObjects lists the bucket, and returns the objects that the store needs but that are missing, or have another
-// size. It takes one request for a thousand objects and reads no pack; Verify with VerifyOptions.Cold reads them all.
-// MissingObjects does read the head of the bucket and its snapshot, with which a restore begins. A missing snapshot,
-// and missing objects whose packs are on the disk, are uploaded again; Upload waits for that. Packs take the
-// place of a tail that has lost an object. For the head, see AdoptBucket.
+// size. It needs one request per thousand objects and reads no pack; Verify with VerifyOptions.Cold reads them all.
+// MissingObjects does read the bucket's manifest and snapshot, with which a restore begins. A missing snapshot, and
+// missing objects whose packs are on the disk, are uploaded again; Upload waits for that. Packs replace a journal tail
+// that has lost an object. For the manifest, see AdoptBucket.
 func (s *Store) MissingObjects(ctx context.Context) ([]MissingObject, error) {
 	if f := s.follower; f != nil && s == f.front {
 		return onLife(ctx, f, func(life *Store) ([]MissingObject, error) { return life.MissingObjects(ctx) })
@@ -129,7 +129,7 @@ func (w *verifying) beginning(ctx context.Context) ([]Damage, error) {
 	return []Damage{{File: b.Key, Length: b.Want, Problem: "a restore begins here: " + problem}}, nil
 }
 
-// Files lists the hot files, oldest first.
+// Files lists the journal files, oldest first.
 func (s *Store) Files() []FileInfo {
 	s = present(s)
 	return describeFiles(s.journal, s.ledger)

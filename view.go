@@ -23,10 +23,10 @@ import (
 // on the directory changed it meanwhile.
 const viewTries = 5
 
-// View is a directory as it was at one moment. It is read without the lock, so it works while a program has the store
-// open, and on a read-only disk. It writes nothing, except through [View.Sending]. While a program is running, the View
-// shows the records that are durable according to the files, which can be slightly fewer than the program has
-// acknowledged.
+// View is a read-only snapshot of a store's directory at one moment. It is read without the lock, so it works while a
+// program has the store open, and on a read-only disk. It writes nothing, except through [View.Sending]. While a
+// program is running, the View shows the records that are durable according to the files, which can be slightly fewer
+// than the program has acknowledged.
 //
 // A View can also show a bucket without its directory: see [InspectBucket].
 type View struct {
@@ -44,7 +44,7 @@ type View struct {
 	opts Options // with defaults
 }
 
-// Inspect reads the directory as Open would, but writes nothing. ErrNotFound: there is no store.
+// Inspect reads the directory as Open would, but writes nothing. It returns ErrNotFound if there is no store.
 func Inspect(ctx context.Context, dir string, opts *Options) (*View, error) {
 	if ctx.Err() != nil {
 		return nil, ctxerr.Error(ctx)
@@ -122,7 +122,7 @@ func (v *View) load(ctx context.Context, o *Options) error {
 // Running reports whether a program has the store open, and how that program describes itself.
 func (v *View) Running() (holder string, running bool) { return v.holder, v.running }
 
-// Recovery says what Inspect found.
+// Recovery returns what Inspect found.
 func (v *View) Recovery() Recovery { return v.loaded.report }
 
 // Streams lists the streams, sorted by name.
@@ -144,7 +144,7 @@ func (v *View) Streams() iter.Seq2[string, StreamInfo] {
 	}
 }
 
-// Stream describes one stream. ErrNotFound: there is no stream of that name.
+// Stream describes one stream. It returns ErrNotFound if there is no stream of that name.
 func (v *View) Stream(name string) (StreamInfo, error) {
 	s, l, err := v.state(name)
 	if err != nil {
@@ -162,15 +162,15 @@ func (v *View) state(name string) (s catalog.StreamState, l *journal.Lane, err e
 	return s, l, nil
 }
 
-// Pinned names up to eight streams with records in the oldest sealed hot file that is needed and is in no pack.
+// Pinned names up to eight streams with records in the oldest sealed journal file that is needed and not in a pack yet.
 // Trimming all of these streams frees that file.
 func (v *View) Pinned() (names []string) {
 	v.loaded.ledger.Read(func(c *catalog.Catalog) { names = c.Pinned(mostPinned) })
 	return names
 }
 
-// Full returns a *FullError if there is no room for another hot file, so that appends fail as soon as the open one is
-// used up. The budget is that of the Options of Inspect; a running program may have another.
+// Full returns a *FullError if there is no space for another journal file, so that appends fail as soon as the open one
+// is used up. The budget is the one passed to Inspect; a running program may have another.
 func (v *View) Full() error {
 	if v.bucket != nil {
 		return nil
@@ -223,7 +223,7 @@ func (v *View) Reader(name string, o ReaderOptions) (*Reader, error) {
 	return r, nil
 }
 
-// Files lists the hot files, oldest first.
+// Files lists the journal files, oldest first.
 func (v *View) Files() []FileInfo {
 	if v.bucket != nil {
 		return v.tailFiles()
@@ -234,7 +234,7 @@ func (v *View) Files() []FileInfo {
 // Packs lists the packs, oldest first.
 func (v *View) Packs() []PackInfo { return describePacks(v.loaded.ledger) }
 
-// Damaged lists the damage that readers, Verify or a backup have met in this view. A program that has the store open
+// Damaged lists the damage that readers, Verify or a backup have found in this view. A program that has the store open
 // does not know of this damage: see Store.NoteDamage.
 func (v *View) Damaged() (all []KnownDamage) {
 	for _, k := range v.events.harmed.all() {
@@ -243,8 +243,8 @@ func (v *View) Damaged() (all []KnownDamage) {
 	return all
 }
 
-// Verify is Store.Verify for the view. ErrStale: the program that has the store open has removed files or objects that
-// were to be verified.
+// Verify is like [Store.Verify] for the view. It returns ErrStale if the program that has the store open has removed
+// files or objects that were to be verified.
 func (v *View) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 	o.Cold = o.Cold || v.bucket != nil
 	rep, err := verify(ctx, v.fs, v.loaded.journal, v.loaded.ledger, v.loaded.locator, v.loaded.report, o)
@@ -290,8 +290,8 @@ func (v *View) parts() map[string]bool {
 	return names
 }
 
-// MissingObjects is Store.MissingObjects for the view, and uploads nothing.
-// Objects that the running program has just erased can be among them; call Inspect again then.
+// MissingObjects is like [Store.MissingObjects] for the view, but uploads nothing. Objects that the running program has
+// just deleted can be among them; call Inspect again then.
 func (v *View) MissingObjects(ctx context.Context) ([]MissingObject, error) {
 	_, objects, err := missingFrom(ctx, v.loaded.locator, nil)
 	return objects, translate(err)

@@ -20,22 +20,22 @@ import (
 )
 
 // InspectBucket returns a view of the records that a store has uploaded to a bucket. It works on any machine while that
-// store goes on: it needs no disk, and puts and deletes nothing. It takes up to four requests, whatever the number of
-// streams, and one for each object of the tail, which it holds in memory.
+// store is running: it needs no disk, and writes and deletes nothing. It makes up to four requests, whatever the number
+// of streams, and one for each object of the journal tail, which it holds in memory.
 //
-// Cursors and positions of the view are valid at the store, and the reverse. One that is ahead of the bucket gives
+// Cursors and positions are interchangeable between the view and the store. One that is ahead of the bucket gives
 // ErrStale until the records up to it are uploaded.
 //
-// The view moves on to a later state of the bucket with [View.Refresh], and by itself when it finds that the store has
-// removed an object. A reader then continues after its last record. It returns ErrTrimmed or ErrNotFound if its next
-// record was removed, and ErrDiverged if another copy of the store has taken the bucket with other records. An object
-// that is missing although the bucket should have it is ErrCorrupt.
+// The view advances to a later state of the bucket with [View.Refresh], and automatically when it finds that the store
+// has removed an object. A reader then continues after its last record. It returns ErrTrimmed or ErrNotFound if its
+// next record was removed, and ErrDiverged if another copy of the store, with different records, has claimed the
+// bucket. An object that should be in the bucket but is missing gives ErrCorrupt.
 //
-// Of hot files, the view has only the parts in the tail. It has no running program, and Verify always reads the
-// objects. Backup, BackupArchive, CheckJournal and PlanForget need a directory, and return ErrInvalid. Of the options,
-// FS and Cold are not used. The caller closes the bucket after the view.
+// The view contains only those parts of journal files that are in the journal tail. It has no running program, and
+// Verify always reads the objects. Backup, BackupArchive, CheckJournal and PlanForget need a directory, and return
+// ErrInvalid. The options FS and Cold are not used. The caller closes the bucket after the view.
 //
-// The errors to act on are ErrNotFound (nothing was ever uploaded there), ErrUnavailable, ErrVersion and ErrCorrupt.
+// The errors to handle are ErrNotFound (nothing was ever uploaded there), ErrUnavailable, ErrVersion and ErrCorrupt.
 func InspectBucket(ctx context.Context, bucket object.Store, opts *Options) (*View, error) {
 	if bucket == nil {
 		return nil, invalidf("there is no bucket to read")
@@ -121,12 +121,13 @@ func mirror(source *shipped.Source, first shipped.State, o Options, told func(Ev
 	return v, nil
 }
 
-// Refresh moves the view of a bucket on to the bucket's present state, and reports whether that has changed. If it has
-// not, Refresh takes one or two requests. To follow a bucket, call Refresh now and then, and read on from the last
-// cursor or position.
+// Refresh advances a view of a bucket to the bucket's current state, and reports whether that has changed. If it has
+// not, Refresh makes one or two requests. To read new records as they are uploaded, call Refresh periodically, and
+// resume from the last cursor or position.
 //
-// The errors to act on are ErrDiverged, ErrVersion, and ErrUnavailable, which includes a head that cannot be read any
-// more. After an error the view can still be read. ErrInvalid: the view is of a directory; call Inspect again instead.
+// The errors to handle are ErrDiverged, ErrVersion and ErrUnavailable, which includes a manifest that has become
+// unreadable. After an error the view can still be read. For a view of a directory, Refresh returns ErrInvalid; call
+// Inspect again instead.
 func (v *View) Refresh(ctx context.Context) (changed bool, err error) {
 	if v.bucket == nil {
 		return false, invalidf("only the view of a bucket can be refreshed; call Inspect again")

@@ -16,12 +16,14 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// Read yields the records of all streams that the token may read, or of those that the options select, in the order in which the store accepted them.
-// They may be kept. The loop ends where the options say, with ctx, and after an error, which it yields. It goes on by itself when the connection fails
-// or the server is restarted. A record's Position is where another loop goes on behind it. Damage is an *aof.CorruptError that names the stream and its
-// records; a loop with KeepGoing goes on behind them.
+// Read returns an iterator over the records of all streams that the token may read, or of those that the options
+// select, in the order in which the store accepted them. The caller may keep the records. The loop ends at the end set
+// in the options, when ctx ends, or after it has yielded an error. It resumes automatically after a connection failure
+// or a server restart. To resume in another loop, save a record's Position. Damage is reported as an *aof.CorruptError
+// that names the stream and the records; with KeepGoing, the loop skips them.
 //
-// A Store of package aof has the same method, so a consumer can be written for both. LocalOnly is refused, because the server does not know it.
+// [aof.Store.Read] has the same signature, so one consumer can use either. The server does not support LocalOnly, so it
+// is refused.
 func (c *Client) Read(ctx context.Context, o aof.StoreReaderOptions) iter.Seq2[aof.StreamRecord, error] {
 	return func(yield func(aof.StreamRecord, error) bool) {
 		if err := c.readAll(ctx, &o, yield); err != nil {
@@ -30,7 +32,7 @@ func (c *Client) Read(ctx context.Context, o aof.StoreReaderOptions) iter.Seq2[a
 	}
 }
 
-// End returns the place behind the newest record of all streams, from where Read yields what comes next.
+// End returns the position after the newest record of all streams. Read yields only new records from there.
 func (c *Client) End(ctx context.Context) (aof.Position, error) {
 	page, err := c.pageOfAll(ctx, url.Values{"last": {"0"}}, false)
 	return page.at, err

@@ -12,10 +12,11 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// Append appends the records as one batch and returns when they are durable, with the seq of the first. If the server has no room, has too much
-// to do or is being restarted, it waits.
+// Append appends the records as one batch and returns when they are durable, with the seq of the first. It waits while
+// the server applies backpressure, is overloaded or is restarting.
 //
-// aof.ErrUnsettled: the records are there, or may be. Do not append them again without looking. After any other error, nothing was appended.
+// After aof.ErrUnsettled, the records were or may have been appended: check the stream before you append them again.
+// After any other error, nothing was appended.
 func (st *Stream) Append(ctx context.Context, recs ...[]byte) (aof.Seq, error) {
 	l := &load{records: len(recs)}
 	size := 0
@@ -29,14 +30,17 @@ func (st *Stream) Append(ctx context.Context, recs ...[]byte) (aof.Seq, error) {
 	return st.append(ctx, l)
 }
 
-// AppendBatch is Append for a Batch, and returns when its Ack says. If ExpectNext is not the stream's Next, it returns an *aof.MismatchError.
+// AppendBatch is like Append for a Batch, and returns when the records have reached the level b.Ack. If ExpectNext is
+// not the stream's Next, it returns an *aof.MismatchError.
 //
-// Records with an ExpectNext are sent again if their answer was lost: they cannot be there twice. If the stream has gone on by then, the error
-// is a *LostError, because it may have done so with these records. Options.SoleWriter lets the server tell.
+// A batch with an ExpectNext cannot be appended twice, so it is resent if its response is lost. If the stream has
+// advanced by then, the error is a *LostError, because the first attempt may be the cause. With Options.SoleWriter, the
+// server resolves this.
 //
-// With aof.AckBucket, the errors of WaitInBucket come with the seq. The wait also ends if the server is restarted:
-// it may have been restored, and have other records at these seqs. With a pair and Options.SoleWriter, it goes on at
-// the next leader. aof.ErrDiverged then says that the takeover has taken the records back, and nothing is appended.
+// With aof.AckBucket, the errors of WaitInBucket are returned with the seq. The wait also ends if the server restarts,
+// because it may have been restored and have other records at these seqs. With a pair and Options.SoleWriter, the wait
+// continues at the next leader. aof.ErrDiverged then means that the failover rolled the records back, and nothing is
+// appended.
 func (st *Stream) AppendBatch(ctx context.Context, b *aof.Batch) (aof.Seq, error) {
 	if b == nil {
 		b = &aof.Batch{}

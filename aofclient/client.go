@@ -1,42 +1,47 @@
-// Package aofclient is a client for `aof serve`, and for every program that serves a store with package aofhttp. It has the shape of package
-// aof: the same calls with the same options, records, cursors and errors.
+// Package aofclient is a client for `aof serve`, and for any program that serves a store with package aofhttp. It
+// mirrors package aof, with the same calls, options, records, cursors and errors.
 //
 //	client, err := aofclient.New("https://logs.example", &aofclient.Options{Token: secret})
 //	orders := client.Stream("orders")
 //	seq, err := orders.Append(ctx, []byte("first")) // durable when it returns
 //	for rec, err := range orders.Read(ctx, aof.ReaderOptions{ToNewest: true}) { ... }
 //
-// # When the connection fails
+// [Client.Commit] appends to several streams atomically, [Client.Read] reads all streams in one order, and
+// [Client.Send] forwards the records of a local store to the server (store-and-forward).
 //
-// Calls try again what had no effect and passes by itself: a server that is being restarted, or has too much to do. They do so until their
-// context ends; a [Reader] goes on behind the last record that it returned. Where more readers follow than the server lets follow at once
-// (max_followers), they take turns, and get some records a few seconds late, or by up to half a minute where all streams are busy.
+// # Retries
 //
-// An append whose answer was lost may have been carried out or not. It is not sent again, because its records could be there twice. The error
-// is a [*LostError], which matches [aof.ErrUnsettled], as those of package aof do after which records must not be appended again. With
-// [Options.SoleWriter] such appends are sent again, and are there once. The appends after it wait until the server answers: a proxy in front of
-// one that is being restarted leaves only those in doubt that were on their way.
+// A request that had no effect and failed temporarily, as when the server is restarting or overloaded, is retried until
+// its context ends. A [Reader] resumes after the last record that it returned. If there are more live readers than the
+// server allows (max_followers), they are served in rotation, and receive some records a few seconds late, or up to
+// half a minute late if all streams are busy.
 //
-// # A pair
+// An append whose response is lost may or may not have been applied. It is not resent, because that could duplicate its
+// records. The error is a [*LostError], which matches [aof.ErrUnsettled]. With [Options.SoleWriter], appends are
+// idempotent and are resent. Later appends wait until the server responds, so behind a proxy a restart leaves only the
+// appends that were in flight in doubt.
 //
-// With the addresses of both machines, the client finds the leader, and the next one after a takeover. Calls wait
-// meanwhile, and readers go on at the other machine. While requests are under way, the client asks each machine about
-// once a second whether it leads. So a machine that hangs holds them until the other one has taken over, and at most
-// three seconds longer. An append that was on its way then has lost its answer.
+// # Failover
+//
+// Given the addresses of both machines of a pair, the client finds the leader, and the new one after a failover. Calls
+// wait meanwhile, and readers resume on the other machine. While requests are in flight, the client checks the role of
+// each machine about once a second. A machine that hangs therefore blocks requests until the other one has taken over,
+// and at most three seconds longer. An append that was in flight then has lost its response.
 //
 // A read returns every record that was acknowledged with [aof.AckBucket] before it began, or fails: the machine first
-// confirms with the bucket that it is current. See [Options.StaleReads]. If the addresses belong to different stores,
-// calls fail with [aof.ErrInvalid]; a client that is already using one of the stores stays with it.
+// confirms with the bucket that it is up to date. See [Options.StaleReads]. If the addresses belong to different
+// stores, calls fail with [aof.ErrInvalid]; a client that is already using one of the stores stays with it.
 //
-// A takeover may take back records that the bucket did not have. With [Options.SoleWriter] and [aof.AckBucket], an
-// append is there once if it returns no error, also across a takeover. See docs/server/failover.md.
+// A failover may roll back records that were not yet uploaded. With [Options.SoleWriter] and [aof.AckBucket], an append
+// that returns no error is stored exactly once, even across a failover. See docs/server/failover.md.
 //
-// # What differs from package aof
+// # Differences from package aof
 //
-//   - What has to ask the server takes a context, such as [Reader.Seek] and [Stream.Begin].
-//   - A seq of 0 does not say that nothing was appended. The error says so: see [aof.ErrUnsettled] and [aof.Retryable].
-//   - A [Stream] is a name. After its stream was deleted, it stands for the next one of that name. Cursors tell the two apart.
-//   - There is no TryAppend and no WaitDurable: goroutines append at the same time, and their records travel together.
+//   - Calls that need a request take a context, such as [Reader.Seek] and [Stream.Begin].
+//   - A seq of 0 does not prove that nothing was appended. Check the error with [aof.ErrUnsettled] or [aof.Retryable].
+//   - A [Stream] is only a name. After its stream is deleted, it refers to the next stream of that name. Cursors
+//     distinguish the two.
+//   - There is no TryAppend or WaitDurable. Append from several goroutines instead; their records share requests.
 package aofclient
 
 import (
@@ -61,50 +66,57 @@ import (
 // DefaultFirstWait is used where Options.FirstWait is zero.
 const DefaultFirstWait = 30 * time.Second
 
-// Options configure a Client. The zero value reaches a server that asks for no token.
+// Options configure a Client. The zero value suits a server that requires no token.
 type Options struct {
-	// Token is the secret that `aof token create` printed. It is sent with every request, without spaces and line breaks around it.
+	// Token is the secret that `aof token create` printed. It is sent with every request, with surrounding white space
+	// removed.
 	Token string
-	// TokenFunc returns the token for a request, for tokens that change. It replaces Token. Its error is that of the call.
+	// TokenFunc returns the token for each request, for tokens that change. It overrides Token. If it fails, the call
+	// returns its error.
 	TokenFunc func(context.Context) (string, error)
-	// HTTP sends the requests; nil means a client of the package's own, which uses the proxy that the environment names. It must not have a
-	// Timeout, which would cut off whoever follows a stream. Redirects are never followed: they are errors that name where they lead.
+	// HTTP sends the requests; nil means a default client, which uses the proxy set in the environment. It must not
+	// have a Timeout, which would disconnect live readers. Redirects are never followed: they are returned as errors
+	// that name their target.
 	HTTP *http.Client
-	// FirstWait is how long a call whose context has no deadline waits for a server that has never answered this Client: it may be about to
-	// start, or the address may be wrong. 0 means DefaultFirstWait; a negative time is no wait. Calls with a deadline wait until then, and once a
-	// server has answered, all calls wait until their context ends.
+	// FirstWait is how long a call without a deadline waits for a server that has never responded to this Client, which
+	// may be starting or have another address. 0 means DefaultFirstWait; a negative value means no wait. A call with a
+	// deadline waits until then. Once a server has responded, all calls wait until their context ends.
 	FirstWait time.Duration
-	// MostWait limits how long any call waits for a server that is not reached, or is being stopped or started. It is for programs that have
-	// something else to do meanwhile. 0 is no limit; a negative time is no wait. A server that is only busy is waited for all the same.
+	// MostWait limits how long any call waits for a server that is unreachable, stopping or starting. It is for
+	// programs that have other work to do meanwhile. 0 means no limit; a negative value means no wait. It does not
+	// limit the wait for a server that is only busy.
 	MostWait time.Duration
-	// SoleWriter promises that nobody else appends the same records at the same place. That holds if this Client is the only writer of the
-	// streams that it appends to, and also if each record has something of its own in it, such as an id.
+	// SoleWriter makes appends idempotent. It is a promise that no other writer appends identical records at the same
+	// seqs. That holds if this Client is the only writer of its streams, or if each record contains something unique,
+	// such as an id. Without the promise, an identical record could be that of a faster writer, such as one taking a
+	// lock.
 	//
-	// Then every append says which seq it expects; before the first one to a stream, the client asks for that. If an answer is lost, the append
-	// is sent again, and the server says whether the records are there already. So they are there once, also if a proxy sends a request twice. Only
-	// if they have been trimmed by then can the server not say it, and the error is a *LostError: in a queue, trim a little later.
-	// Without the promise, that could be the record of somebody else who was faster, for instance to take a lock. To ask for
-	// that, appends to one stream travel one behind the other; those that come meanwhile travel together.
+	// Every append then states the seq that it expects, which the client requests before its first append to a stream.
+	// If a response is lost, the append is resent, and the server reports whether it already has the records. They are
+	// thus stored exactly once, even if a proxy repeats a request. Only if they have been trimmed by then is the
+	// outcome unknown, and the error a *LostError, so in a queue, delay trims a little. Each stream has one append
+	// request in flight at a time; appends that arrive meanwhile share the next.
 	//
-	// The client remembers the last record of each stream that the server has acknowledged to it as durable. If the server has less, because it was
-	// put back from an older copy, the next append returns an *aof.MismatchError that is also aof.ErrDiverged, and nothing is appended. It says so
-	// once: the append after it goes on behind what the server has. A stream that somebody else has deleted and made again is told in the same way.
-	// What the client remembers ends with it, so a program that was restarted is not told.
+	// The client remembers the last record of each stream that the server acknowledged as durable. If the server has
+	// fewer records, because it was restored from an older copy, the next append fails without effect, with an
+	// *aof.MismatchError that also matches aof.ErrDiverged. This is reported once: the following append continues after
+	// the server's last record. A stream that another client deleted and recreated is reported in the same way. This
+	// state is not saved, so a restarted program does not detect either case.
 	//
-	// A commit takes turns with the appends to its streams, and is not sent again because of this option: see
-	// [Client.Commit]. If its receipt shows that the server has less, the next append says so.
+	// A commit is serialised with the appends to its streams, and this option does not cause it to be resent: see
+	// [Client.Commit]. If its receipt shows that the server has fewer records, the next append reports that.
 	SoleWriter bool
 	// StaleReads lets a client with the addresses of a pair read without the machine confirming that it is current. That
 	// saves each read a request to the bucket, and works while the bucket is unreachable. During a failover, such a read
 	// may miss records that were acknowledged before it began.
 	StaleReads bool
-	// Logger hears once when the server is not reached any more (Warn) and once when it is again (Info), however many calls and readers wait for
-	// it. It also hears when the server begins to refuse something for now, because it is busy (Warn), and of each attempt that is repeated (Debug).
-	// nil logs nothing.
+	// Logger receives one message when the server becomes unreachable (Warn) and one when it is reachable again (Info),
+	// however many calls and readers are waiting. It also receives one when a busy server starts refusing requests
+	// (Warn), and one for each retry (Debug). If it is nil, nothing is logged.
 	Logger *slog.Logger
 }
 
-// Client is a connection to the streams of one server. Any number of goroutines may use it and its Streams.
+// Client accesses the streams of one server or pair. A Client and its Streams are safe for concurrent use.
 type Client struct {
 	o       Options
 	address string       // as it was given, for messages
@@ -126,11 +138,12 @@ type Client struct {
 	known map[string]*Stream
 }
 
-// New returns a client for the server at an address: https://logs.example, http://127.0.0.1:4637, or one with a path, if the handler is
-// mounted below it. unix:DIR is the socket in the directory of a store, which needs no token. nil Options are the zero value.
-// The machines of a pair have commas between their addresses: https://logs-1.example,https://logs-2.example.
+// New returns a client for the server at an address such as https://logs.example or http://127.0.0.1:4637, with a path
+// if the handler is mounted below one. The address unix:DIR is the socket in a store's directory, which needs no token.
+// For a pair, separate the addresses with a comma: https://logs-1.example,https://logs-2.example. Nil options mean the
+// zero value.
 //
-// New sends nothing. Calls wait for a server that cannot be reached yet: see Options.FirstWait.
+// New sends no request. Calls wait for a server that cannot be reached yet: see Options.FirstWait.
 func New(address string, o *Options) (*Client, error) {
 	c := &Client{address: address, known: map[string]*Stream{}}
 	if o != nil {
@@ -244,8 +257,9 @@ func (c *Client) within(ctx context.Context) (_ context.Context, cancel context.
 	return ctx, func(cause error) { stop(); end(cause) }
 }
 
-// Stream returns the handle of the stream with that name, always the same one. It sends nothing: if there is no such stream, the calls on the
-// handle return aof.ErrNotFound. So a token that may only append is enough to append.
+// Stream returns the handle of the named stream, which is always the same one. It sends no request, so a token with
+// only the append permission is enough to append. If the stream does not exist, calls on the handle return
+// aof.ErrNotFound.
 func (c *Client) Stream(name string) *Stream {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -13,18 +13,18 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// Commit is [aof.Store.Commit] at the server: it appends all parts or none, if all conditions hold. The token needs the
-// right to read the stream of each condition, to append to that of each part, and to create the missing ones.
+// Commit runs [aof.Store.Commit] on the server: it appends all parts atomically if all conditions hold. The token needs
+// permission to read the stream of each condition, to append to that of each part, and to create the missing ones.
 //
-// An *aof.ConditionError names the conditions that failed. An *aof.UnsettledError comes with the receipt. A *LostError
-// comes without one: the commit may have been applied, so read its streams before you send it again. After any other
-// error, nothing was appended. aof.ErrInvalid also says that the server is too old for commits.
+// An *aof.ConditionError names the conditions that failed. An *aof.UnsettledError is returned with the receipt. A
+// *LostError has no receipt: the commit may have been applied, so read its streams before you send it again. After any
+// other error, nothing was appended. A server that is too old for commits gives aof.ErrInvalid.
 //
-// A commit whose answer was lost is sent again only if it has a condition with After on a stream that it appends to.
-// Such a condition never holds twice. If the second attempt is refused, the error is a *LostError all the same, because
-// the first one may be the cause. Options.SoleWriter changes nothing of this.
+// A commit whose response is lost is resent only if it has an After condition on a stream that it appends to, because
+// such a condition never holds twice. If the second attempt is refused, the error is still a *LostError, because the
+// first attempt may be the cause. Options.SoleWriter does not affect this.
 //
-// The records travel in base64, so the server's limit for a body is reached at three quarters of its bytes.
+// The records are sent in base64, so they can total three quarters of the server's limit for a request body.
 func (c *Client) Commit(ctx context.Context, commit *aof.Commit) (aof.Receipt, error) {
 	rq, err := commitRequest(c, commit)
 	if err != nil {

@@ -20,11 +20,11 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// AnswerError is what a server answered instead of doing what it was asked for. If the store refused, it wraps the error of package aof that
-// the same call on the store would return, with its fields: errors.Is and errors.As find it.
+// AnswerError is an error response from a server. If the store refused the request, it wraps the error that the same
+// call in package aof would return, with its fields, for errors.Is and errors.As.
 type AnswerError struct {
-	Status int    // of HTTP
-	Kind   string // one word: see "Problems" in docs/reference/http.md. "" if it was no aof server that answered, such as a proxy
+	Status int    // the HTTP status code
+	Kind   string // see "Problems" in docs/reference/http.md; "" if a proxy or another non-aof server responded
 	Detail string // what happened
 
 	err   error
@@ -35,19 +35,20 @@ type AnswerError struct {
 
 func (e *AnswerError) Error() string { return "aof: " + e.Detail }
 
-// Unwrap is the error of package aof, if there is one.
+// Unwrap returns the error of package aof, if there is one.
 func (e *AnswerError) Unwrap() error { return e.err }
 
-// LostError says that something may have been done or not, because the answer was lost: the connection broke, the context ended, or a proxy
-// answered in the server's place. If it was an append, its records may be in the stream. Do not append them again without looking there.
+// LostError reports that the outcome of a request is unknown because its response was lost: the connection broke, the
+// context ended, or a proxy responded instead of the server. The records of an append may be in the stream, so check it
+// before you append them again.
 //
-// It matches aof.ErrUnsettled, and errors.As finds an *aof.UnsettledError in it, as in the errors of package aof after which records must not
-// be appended again.
+// It matches aof.ErrUnsettled, and errors.As finds an *aof.UnsettledError in it, as in the errors of package aof after
+// which records must not be appended again.
 type LostError struct {
 	Stream string // "" for a commit
-	// First and Last are the records that the append would have made, if ExpectNext says which; else 0.
+	// First and Last are the seqs that the records would have, if ExpectNext determines them, and 0 otherwise.
 	First, Last aof.Seq
-	Err         error // what happened to the answer
+	Err         error // why the response was lost
 }
 
 func (e *LostError) Error() string {
@@ -72,7 +73,7 @@ func (e *LostError) As(target any) bool {
 	return ok
 }
 
-// Unwrap is what happened to the answer.
+// Unwrap returns Err.
 func (e *LostError) Unwrap() error { return e.Err }
 
 // behindError is a MismatchError and a DivergedError: the server lacks records that it had acknowledged to this client.

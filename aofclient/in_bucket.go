@@ -17,13 +17,14 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// WaitInBucket returns when the bucket has record seq, as in package aof. The token needs the right to append.
-// If the wait ends early, the error is an *aof.UnsettledError, whose Durable says whether the record is known to be
-// durable. aof.ErrInvalid: the server has no bucket, or is too old, or has not accepted such a record.
+// WaitInBucket waits until record seq is in the bucket, like [aof.Stream.WaitInBucket]. The token needs the append
+// permission. If the wait ends early, the error is an *aof.UnsettledError, whose Durable field reports whether the
+// record is known to be durable. The error is aof.ErrInvalid if the server has no bucket, is too old, or has not
+// accepted such a record.
 //
 // A restore or a failover can give seq to another record. If this Client appended the record, the wait then fails with
 // aof.ErrDiverged; after aof.AckAccepted, any restart of the server fails it with aof.ErrClosed. Read the stream before
-// you append the record again. For a record of another client, the wait is about the record that has seq now.
+// you append the record again. For another client's record, the wait applies to the record that has seq now.
 func (st *Stream) WaitInBucket(ctx context.Context, seq aof.Seq) error {
 	w := &bucketWait{st: st, first: seq, last: seq}
 	var refused func()

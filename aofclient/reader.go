@@ -16,10 +16,11 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// Read yields the records of the stream that the options select, for a range loop. They may be kept. The loop ends where the options say, with
-// ctx, and after an error, which it yields. Nothing has to be closed. Each loop begins anew. A record's Cursor is the place to go on behind it.
+// Read returns an iterator over the records of the stream that the options select. The caller may keep the records. The
+// loop ends at the end set in the options, when ctx ends, or after it has yielded an error. Nothing has to be closed,
+// and each loop starts from the beginning again. To resume after a record, save its Cursor.
 //
-// A Stream of package aof has the same method, so a consumer can be written for both.
+// [aof.Stream.Read] has the same signature, so one consumer can use either.
 func (st *Stream) Read(ctx context.Context, o aof.ReaderOptions) iter.Seq2[aof.Record, error] {
 	return func(yield func(aof.Record, error) bool) {
 		r, err := st.Reader(ctx, o)
@@ -39,10 +40,11 @@ func (st *Stream) Read(ctx context.Context, o aof.ReaderOptions) iter.Seq2[aof.R
 	}
 }
 
-// Reader reads the records of one stream in order. It belongs to one goroutine at a time.
+// Reader reads the records of one stream in order. It is not safe for concurrent use.
 //
-// When the connection fails or the server is restarted, it goes on behind the last record that it returned. It holds one record and what has
-// arrived behind it, and little while it waits for the next one. Records are sent before they are asked for, as many as the connection holds.
+// After a connection failure or a server restart, it resumes after the last record that it returned. It holds one
+// record and the data received after it, and little memory while it waits. The server sends records ahead, as many as
+// the connection can buffer.
 type Reader struct {
 	st      *Stream
 	ctx     context.Context // ends with Close, and with the Client
@@ -70,8 +72,8 @@ type Reader struct {
 	trouble *atomic.Pointer[string]
 }
 
-// Reader returns a reader of the stream's durable records. The options are those of a Stream of package aof; LocalOnly and Undurable are
-// refused, because the server knows neither.
+// Reader returns a reader of the stream's durable records. The options are those of [aof.Stream.Reader], except that
+// the server does not support LocalOnly and Undurable, which are refused.
 func (st *Stream) Reader(ctx context.Context, o aof.ReaderOptions) (*Reader, error) {
 	r := &Reader{st: st, to: o.To, ends: o.To != 0 || o.ToNewest, newest: o.ToNewest, scans: o.ToNewest, begin: url.Values{}}
 	r.bucket, r.types = o.InBucket, o.Types.List()
@@ -120,8 +122,8 @@ func (r *Reader) open(ctx context.Context) error {
 	return nil
 }
 
-// Seek makes seq the next record to be read, and returns when the server has said that this can be. The errors are those of Stream.Reader; the
-// reader then stays where it was.
+// Seek makes seq the next record to be read, and returns when the server has confirmed the position. The errors are
+// those of Stream.Reader; the reader then stays where it was.
 func (r *Reader) Seek(ctx context.Context, seq aof.Seq) error {
 	if r.closed {
 		return aof.ErrClosed
@@ -164,13 +166,13 @@ func (r *Reader) Close() error {
 	return nil
 }
 
-// Cursor returns the place right after the last record returned, or where the reader begins if it has returned none.
-// With ReaderOptions.Types, a call that returns no record moves it over the records that the server has passed. The
-// server tells of these when it has read all that there is, and every five seconds.
+// Cursor returns the position right after the last record returned, or where the reader begins if it has returned none.
+// With ReaderOptions.Types, a call that returns no record advances it over the records that the server has skipped. The
+// server reports these when it reaches the end of the stream, and every five seconds.
 func (r *Reader) Cursor() aof.Cursor { return r.at }
 
-// Buffered reports whether the next record has arrived, so that Next returns it at once. If not, Next may wait: before that is the time to flush or
-// save what was made of the records so far. The record that was returned last stays valid.
+// Buffered reports whether the next record has arrived, so that Next returns it at once. If not, Next may wait, so this
+// is the time to flush or save the results so far. The record that was returned last stays valid.
 func (r *Reader) Buffered() bool {
 	if r.closed || r.step != nil || r.isBehind() {
 		return false
@@ -185,8 +187,8 @@ func (r *Reader) Buffered() bool {
 	}
 }
 
-// All yields the records that Next would return. It stops at the end that ReaderOptions set, and after yielding an error. Each record is valid
-// until the loop asks for the next one; Clone keeps it.
+// All yields the records that Next would return. It stops at the end set in ReaderOptions, and after yielding an error.
+// Each record is valid until the next iteration; use Clone to keep it.
 func (r *Reader) All(ctx context.Context) iter.Seq2[aof.Record, error] {
 	return func(yield func(aof.Record, error) bool) {
 		for {
@@ -201,10 +203,11 @@ func (r *Reader) All(ctx context.Context) iter.Seq2[aof.Record, error] {
 	}
 }
 
-// Next returns the next record, whose Data is valid until the next call. It waits until there is one, or ctx ends; what has arrived by then is
-// there for the next call. After the end that ReaderOptions set it returns io.EOF.
+// Next returns the next record, whose Data is valid until the next call. It waits until there is one or ctx ends; data
+// received by then is kept for the next call. At the end set in ReaderOptions it returns io.EOF.
 //
-// Damage is an *aof.CorruptError that names the records which cannot be read. The next call continues after them.
+// Damage is reported as an *aof.CorruptError that names the records which cannot be read. The next call continues after
+// them.
 func (r *Reader) Next(ctx context.Context) (rec aof.Record, err error) {
 	if ctx.Err() != nil {
 		return rec, ctxerr.Error(ctx)
@@ -219,8 +222,8 @@ func (r *Reader) Next(ctx context.Context) (rec aof.Record, err error) {
 	}
 }
 
-// TryNext returns the next record if it has arrived. Otherwise it returns an *aof.WouldBlockError: BlockTail if there is no further record yet,
-// BlockHydration if it is on its way.
+// TryNext returns the next record if it has arrived. Otherwise it returns an *aof.WouldBlockError: BlockTail if there
+// is no further record yet, BlockHydration if it is in transit.
 func (r *Reader) TryNext() (rec aof.Record, err error) {
 	for {
 		if err = r.take(&rec); err != errMore {

@@ -19,78 +19,80 @@ type Source interface {
 	Sending() *aof.Sending
 }
 
-// SendOptions configure Client.Send. The zero value sends all streams under their names, and goes on for ever.
+// SendOptions configure Client.Send. The zero value sends all streams under their own names, and keeps running.
 type SendOptions struct {
 	Names  []string // of the streams to send, as aof.StoreReaderOptions.Names; nil means all
-	Prefix string   // stands before each name at the server. With another prefix, all records are sent again
+	Prefix string   // prepended to each name on the server; with a new prefix, all records are sent again
 	Name   string   // of this sender in the server's list of senders; it may be empty
 
 	// ToNewest ends the call when the records that were durable at its start count as sent. A View implies it.
 	ToNewest bool
 
-	// Progress is called after each answer and each failure, in the goroutine of Send. It should be quick.
+	// Progress is called after each response and each failure, in the goroutine of Send. It should return quickly.
 	Progress func(SendProgress)
 }
 
-// SendProgress says how far a call of Client.Send has come. Its slices must not be changed.
+// SendProgress is the progress of a call of Client.Send. Its slices must not be changed.
 type SendProgress struct {
-	Records, Bytes uint64    // that the server has acknowledged to this call
+	Records, Bytes uint64    // acknowledged by the server during this call
 	Newest         time.Time // when the sender accepted the last of them
-	CaughtUp       bool      // the server has all records, but for those of Stopped
+	CaughtUp       bool      // the server has all records, except those of the Stopped streams
 	Safe           bool      // its bucket has them too, if it has one
-	Answered       time.Time // when the server last answered
-	Err            error     // why nothing moves at present; nil if all is well
+	Answered       time.Time // when the server last responded
+	Err            error     // why sending is stalled, or nil
 
-	Gaps    []SendGap     // the newest 100 that the server has named
-	Parted  []SendParting // the same
+	Gaps    []SendGap     // the newest 100 that the server has reported
+	Parted  []SendParting // the newest 100 diverged histories
 	Stopped []SendStop
 }
 
-// SendGap is records that the server lacks, and that were trimmed or damaged here before they could be sent.
+// SendGap is a range of records that the server lacks, because they were trimmed or damaged locally before they could
+// be sent.
 type SendGap struct {
 	Stream      string
 	First, Last aof.Seq
 }
 
-// SendParting says that the server has other records after seq After, from another copy of this store. The records of
-// this copy go to the server's stream Into.
+// SendParting reports diverged histories: after seq After, the server has different records from another copy of this
+// store. The records of this copy go to the server's stream Into.
 type SendParting struct {
 	Stream string
 	After  aof.Seq
 	Into   string
 }
 
-// SendStop says that a stream is not sent from record Next on. It is tried again every five minutes.
+// SendStop reports that sending a stream has stopped at record Next. It is retried every five minutes.
 type SendStop struct {
 	Stream string
 	Next   aof.Seq
 	Err    error
 }
 
-// Sender is a store that sends to a server, as that server knows it.
+// Sender is a server's description of a store that sends to it.
 type Sender = sent.Sender
 
-// Send sends the streams of a store to the server: each record once, in the store's order, and commits whole. Records
-// keep their type, headers and event time, and get new seqs. A record without an event time gets the time at which the
-// sender accepted it. The token needs the right to append to the streams at the server, and to create them.
+// Send forwards the streams of a store to the server (store-and-forward): each record exactly once, in the store's
+// order, and commits atomically. Records keep their type, headers and event time, and get new seqs. A record without an
+// event time gets the time at which the sender accepted it. The token needs permission to append to the streams on the
+// server, and to create them.
 //
-// The server knows how far it has each stream. So nothing is doubled by a crash at either end, by a lost answer, or by
-// several calls at once, and a server that was restored gets the records that it lost. A record counts as sent when it
-// is in the server's bucket, if there is one. Until then retention keeps it here: see aof.Sending.
+// The server tracks the progress of each stream. A crash at either end, a lost response or concurrent calls therefore
+// duplicate nothing, and a server that was restored receives the records that it lost. A record counts as sent when it
+// is in the server's bucket, if there is one. Until then, local retention keeps it: see [aof.Sending].
 //
-// A stream stops if the server will not take its next record: the record or its commit is too large, a right is
-// missing, or the stream has records that came from this server. It also stops at damage that may pass, such as a read
-// error of the disk. Streams that share a later commit with a stopped one stop there too. All others go on.
-// SendProgress and Options.Logger name stops, gaps and parted histories.
+// A stream stops if the server refuses its next record: the record or its commit is too large, a permission is missing,
+// or the stream has records that came from this server. It also stops at damage that may be temporary, such as a disk
+// read error. Streams that share a later commit with a stopped one stop at that commit. All others continue.
+// SendProgress and Options.Logger report stops, gaps and diverged histories.
 //
-// Send outlasts outages. It returns when ctx ends, when the client or the store is closed, or after Sending.Stop
-// (aof.ErrNotFound). It also returns if the server's first answer refuses the token, or shows that the server is too
-// old or is the store itself (aof.ErrInvalid). With ToNewest, it gives up as other calls do (Options.FirstWait and
-// MostWait, which here counts for the server's bucket too), and it returns the errors of stopped streams once the
-// others are sent. After any error, call it again.
+// Send keeps retrying during outages. It returns when ctx ends, when the client or the store is closed, or after
+// Sending.Stop (aof.ErrNotFound). It also returns if the server's first response rejects the token, or shows that the
+// server is too old or is the store itself (aof.ErrInvalid). With ToNewest, it gives up as other calls do
+// (Options.FirstWait and MostWait, which here also applies to the server's bucket), and it returns the errors of
+// stopped streams once the others are sent. After any error, call it again.
 //
-// The next call of the same Client goes on with what this one has learnt of the server and the connection. So use one
-// Client for one View after another.
+// A Client keeps what it has learnt about the server and the connection for the next call, so reuse one Client for
+// successive Views.
 func (c *Client) Send(ctx context.Context, from Source, o *SendOptions) (SendProgress, error) {
 	if from == nil {
 		return SendProgress{}, fmt.Errorf("%w: there is no store to send", aof.ErrInvalid)
@@ -120,7 +122,7 @@ func (c *Client) Send(ctx context.Context, from Source, o *SendOptions) (SendPro
 	return s.progress, cmp.Or(err, s.stoppedErr())
 }
 
-// Senders lists the stores that have sent records to the server. The token needs the right to watch.
+// Senders lists the stores that have sent records to the server. The token needs the watch permission.
 func (c *Client) Senders(ctx context.Context) ([]Sender, error) {
 	var answer struct {
 		Senders []Sender `json:"senders"`

@@ -13,21 +13,24 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// EventListed is what Client.StreamEvents yields once, when it has told of all streams that there are. It names none. Whoever has saved something about
-// a stream that was not told of by then knows that it was deleted.
+// EventListed is yielded once by Client.StreamEvents, after all existing streams have been reported. It names no
+// stream. If a consumer has saved state for a stream that was not reported by then, that stream was deleted.
 const EventListed aof.EventKind = "listed"
 
-// StreamEvents yields an aof.EventCreated for each stream whose name begins with prefix and that the token has any right for: first for those that
-// there are, and behind them an EventListed; then for each that is created. Then there is also an aof.EventDeleted for each of them that is deleted. So
-// whoever follows many streams begins to read one when it is told of. The loop ends with ctx, and after another error, which it yields.
+// StreamEvents reports the creation and deletion of the streams whose names begin with prefix and for which the token
+// has any permission. It yields an aof.EventCreated for each existing stream, then an EventListed, and from then on an
+// aof.EventCreated or aof.EventDeleted for each change. A consumer of many streams can start a reader for each as it is
+// reported. The loop ends when ctx ends, or after it has yielded another error.
 //
-// A stream that is deleted and created again under its name is another one: the first is told to be deleted, and then the second to be created, with
-// another StreamID. A [Stream] is only a name, so its reader may have the records of the second before that is told. End it when its stream is deleted.
+// A stream that is deleted and recreated is reported as deleted, and then as created with another StreamID. A [Stream]
+// is only a name, so its reader may return records of the new stream before that is reported. Close the reader when its
+// stream is deleted.
 //
-// Nothing is missed or told twice while the loop goes on, also if the server is restarted meanwhile, or comes back with an older copy of its store. Only a
-// stream that came and went while the server was not reached is passed over. The next loop begins anew.
+// No event is missed or repeated during a loop, even if the server restarts or is restored from an older copy. The only
+// exception is a stream that was both created and deleted while the server was unreachable. Each loop starts from the
+// beginning again.
 //
-// Whoever needs the records of these streams, and not the streams, uses [Client.Read].
+// If you need only the records of these streams, use [Client.Read].
 func (c *Client) StreamEvents(ctx context.Context, prefix string) iter.Seq2[aof.Event, error] {
 	return func(yield func(aof.Event, error) bool) {
 		known := map[uint32]aof.Event{} // what was told of the streams that there are, by their ids

@@ -15,7 +15,7 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// Stream is a named sequence of records on the server. Any number of goroutines may call its methods.
+// Stream is a named sequence of records on the server. It is safe for concurrent use by multiple goroutines.
 type Stream struct {
 	c       *Client
 	name    string
@@ -27,12 +27,12 @@ type Stream struct {
 // Name returns the stream's name.
 func (st *Stream) Name() string { return st.name }
 
-// CreateStream creates a stream. aof.ErrExists: there is one of that name.
+// CreateStream creates a stream. It returns aof.ErrExists if a stream has that name.
 func (c *Client) CreateStream(ctx context.Context, name string, o *aof.StreamOptions) (*Stream, error) {
 	return c.create(ctx, name, o, url.Values{"new": {"true"}})
 }
 
-// OpenStream returns the stream with that name, and creates it if there is none. The options are for that: a stream that exists stays as it is.
+// OpenStream returns the named stream, and creates it if it does not exist. The options apply only to a new stream.
 func (c *Client) OpenStream(ctx context.Context, name string, o *aof.StreamOptions) (*Stream, error) {
 	return c.create(ctx, name, o, nil)
 }
@@ -55,8 +55,8 @@ func (c *Client) create(ctx context.Context, name string, o *aof.StreamOptions, 
 	return st, nil
 }
 
-// DeleteStream deletes a stream, and returns when that is durable. It is not sent again after its answer was lost: there could be another stream
-// of that name by then.
+// DeleteStream deletes a stream, and returns when the deletion is durable. The request is not resent if its response is
+// lost, because another stream could have that name by then.
 func (c *Client) DeleteStream(ctx context.Context, name string) error {
 	st := c.Stream(name)
 	err := c.call(ctx, &request{stream: name, method: http.MethodDelete, url: st.url, changes: true}, nil)
@@ -66,8 +66,8 @@ func (c *Client) DeleteStream(ctx context.Context, name string) error {
 	return err
 }
 
-// Streams lists the streams whose names begin with prefix and that the token has any right for, sorted by name. The loop ends after an error,
-// which it yields.
+// Streams lists the streams whose names begin with prefix and for which the token has any permission, sorted by name.
+// The loop ends after it has yielded an error.
 func (c *Client) Streams(ctx context.Context, prefix string) iter.Seq2[aof.StreamInfo, error] {
 	return func(yield func(aof.StreamInfo, error) bool) {
 		for after := ""; ; {
@@ -128,8 +128,8 @@ func (st *Stream) Bounds(ctx context.Context) (aof.Bounds, error) {
 	return info.Bounds, err
 }
 
-// TrimBefore removes the records below seq and returns when that is durable. A seq at or below First changes nothing; one above Next is
-// aof.ErrInvalid.
+// TrimBefore removes the records below seq and returns when the trim is durable. A seq at or below First changes
+// nothing; one above Next gives aof.ErrInvalid.
 func (st *Stream) TrimBefore(ctx context.Context, seq aof.Seq) error {
 	rq := &request{stream: st.name, method: http.MethodPost, url: st.c.urlOf("/v1/streams/" + wire.PathName(st.name) + "/trim"), changes: true, again: true}
 	if err := rq.asks(map[string]aof.Seq{"before": seq}); err != nil {
@@ -151,7 +151,7 @@ func (st *Stream) retention() *url.URL {
 	return st.c.urlOf("/v1/streams/" + wire.PathName(st.name) + "/retention")
 }
 
-// SetRetention gives the stream its own limits, or with nil those of the store again. It returns when that is durable.
+// SetRetention gives the stream its own limits; nil reverts to the store's. It returns when the change is durable.
 func (st *Stream) SetRetention(ctx context.Context, r *aof.Retention) error {
 	rq := &request{stream: st.name, method: http.MethodDelete, url: st.retention(), changes: true, again: true}
 	if r != nil {
@@ -173,7 +173,8 @@ func (rq *request) asks(v any) error {
 	return nil
 }
 
-// SeqAt returns the first record that the store accepted at t or later; if there is none, the seq of the next one to be durable.
+// SeqAt returns the seq of the first record that the store accepted at t or later. If there is none, it returns the seq
+// after the newest durable record.
 func (st *Stream) SeqAt(ctx context.Context, t time.Time) (aof.Seq, error) {
 	c, err := st.place(ctx, with(st.records, url.Values{"since": {momentOf(t)}, "follow": {"true"}}))
 	return c.Seq + 1, err
@@ -189,14 +190,14 @@ func momentOf(t time.Time) string {
 	return t.Format(time.RFC3339Nano)
 }
 
-// CursorAfter returns the place right after a record, for instance one that an append returned. A reader that resumes there gets the records
-// after it. aof.ErrNotFound: there is no such record yet.
+// CursorAfter returns the cursor right after a record, for instance one that an append returned. A reader that resumes
+// there gets the records after it. CursorAfter returns aof.ErrNotFound if there is no such record yet.
 func (st *Stream) CursorAfter(ctx context.Context, seq aof.Seq) (aof.Cursor, error) {
 	return st.place(ctx, st.c.urlOf("/v1/streams/"+wire.PathName(st.name)+"/records/"+strconv.FormatUint(uint64(seq), 10)))
 }
 
-// Begin returns the place before the first record that the stream ever had. To go on there is aof.ErrTrimmed if that record is gone. It is what a
-// consumer begins with that has saved no cursor yet.
+// Begin returns the cursor before the first record that the stream ever had. Use it in a consumer that has no saved
+// cursor yet. Resuming there fails with aof.ErrTrimmed if that record has been trimmed.
 func (st *Stream) Begin(ctx context.Context) (aof.Cursor, error) {
 	end, err := st.place(ctx, with(st.records, url.Values{"last": {"0"}}))
 	return aof.Cursor{Stream: end.Stream}, err

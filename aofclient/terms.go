@@ -9,26 +9,29 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// Terms are what a server lets a client do. Only Server and Role are told to a token that is not let in.
-// An older server tells May alone.
+// Terms describes a client's permissions and the server's limits. If the token is rejected, only Server and Role are
+// set. An older server reports only May.
 type Terms struct {
-	// May has the rights of the token for the stream and for the store, such as "read" and "append".
+	// May lists the token's permissions for the stream and for the store, such as "read" and "append".
 	May []string
 	// MaxRecord is the size in bytes of the longest record, and MaxBatch that of the largest append, with about 16 bytes for each record.
 	MaxRecord, MaxBatch int64
-	// WhenFull is what the store wants of an append that finds no room. An append over HTTP returns aof.ErrFull in both cases.
+	// WhenFull is the store's setting for appends when it is full. An append over HTTP returns aof.ErrFull either way.
 	WhenFull aof.WhenFull
-	// Incomplete says that damage may hide streams, or their last records. Such a store is read-only.
+	// Incomplete reports that damage may hide streams, or their last records. Such a store is read-only.
 	Incomplete bool
-	// ReadOnly is why the store was opened read-only, nil if it was not. It matches aof.ErrReadOnly. Only a token that may append is told.
+	// ReadOnly is why the store was opened read-only, or nil. It matches aof.ErrReadOnly, and is set only for a token
+	// with the append permission.
 	ReadOnly error
-	// Server is the address that has answered: of a pair, that of the leader if one leads.
+	// Server is the address that responded. For a pair, it is the leader's if there is a leader.
 	Server string
-	// Role is "leads", "follows" or "lapsed" for a machine of a pair, and "" for another server.
+	// Role is "leads" (leader), "follows" (follower) or "lapsed" (leader with an expired lease) for a machine of a
+	// pair, and "" for a standalone server.
 	Role string
 }
 
-// Terms asks what the client may do with a stream, which need not exist. With "" it asks about the store alone. Any token may ask.
+// Terms returns what the client may do with a stream, which need not exist, or with the store alone if stream is "". It
+// needs no permission.
 func (c *Client) Terms(ctx context.Context, stream string) (Terms, error) {
 	var who wire.CallerAnswer
 	rq := &request{method: http.MethodGet, url: with(c.urlOf("/v1/caller"), url.Values{"stream": {stream}})}
