@@ -201,7 +201,7 @@ var benchSink uint32
 func benchBuffer() []byte { return fill(1<<20, 1)[:0] }
 
 // BenchmarkDigest adds a record to a digest, beside other ways to hash the same: all of its bytes with SHA-256, its leaf
-// with SHA-256 instead of XXH3, and what the sums over stored bytes take for it. ADR 0003 has the figures.
+// with SHA-256 instead of XXH3, and what the sums over stored bytes take for it. ADR 0003 explains the choice.
 func BenchmarkDigest(b *testing.B) {
 	for _, size := range benchSizes {
 		rec := Record{TimeMs: testTime, Payload: fill(size, 1)}
