@@ -80,9 +80,9 @@ func aDeletedObject(o *onCall) {
 	o.must(err)
 	o.must(os.Remove(packs[0]))
 	o.begin()
-	o.wantText(o.ends(exitDamage, "aof mend").stdout, "orders")
-	o.types("aof mend BACKUP")
-	o.types("aof mend")
+	o.wantText(o.ends(exitDamage, "aof repair").stdout, "orders")
+	o.types("aof repair BACKUP")
+	o.types("aof repair")
 	o.over("1\n2\n")
 }
 

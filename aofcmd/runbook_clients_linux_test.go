@@ -118,7 +118,7 @@ func corruptRequests(o *onCall) {
 	o.service.gives(500, "GET", ordersRoute+"?from=2", "")
 	part := o.part
 	o.follows("Verify reports damage")
-	o.types("aof mend BACKUP")
+	o.types("aof repair BACKUP")
 	o.service.gives(200, "GET", ordersRoute+"?from=2", "")
 	o.over("1\nthe second\n3\n")
 	o.stop()

@@ -254,7 +254,7 @@ func damageWithABackup(o *onCall) {
 	o.damaged()
 	o.ends(exitDamage, "aof verify")
 	o.finds("damage")
-	o.types("aof mend BACKUP")
+	o.types("aof repair BACKUP")
 	o.types("aof verify")
 	o.over("1\nthe second\n3\n")
 }
@@ -262,7 +262,7 @@ func damageWithABackup(o *onCall) {
 func damageWithoutABackup(o *onCall) {
 	o.damaged()
 	o.ends(exitDamage, "aof verify")
-	o.types("aof mend --give-up")
+	o.types("aof repair --give-up")
 	o.types("aof verify")
 	o.finds()
 	o.has("orders", "3\n", "--from", "3")

@@ -46,21 +46,21 @@ var situations = map[string][]situation{
 	"The program is not scraped": {{"an expired certificate", anExpiredCertificate}},
 	"Clients are refused":        {{"lost tokens", lostTokens}, {"an expired token", anExpiredToken}},
 	"The disk is lost":           {{"with a bucket", aLostDisk}, {"in a pair", aLostDiskInAPair}},
-	"Somebody deleted or trimmed the wrong thing": {
+	"Undo a deletion or a trim": {
 		{"with a backup", deletedWithABackup},
 		{"the stream is there again", deletedAndSentAgain},
 		{"without a backup", deletedWithoutABackup},
 		{"appended", aWrongAppend},
 	},
-	"Personal data must be erased":                 {{"in store, bucket and backup", peopleToForget}, {"in a store that was moved", forgettingAfterAMove}},
-	"A copy of the store was used":                 {{"the original goes on", aStartedCopy}},
-	"The bucket is lost or has a new owner":        {{"beside the program", aNewBucketBeside}, {"with the program stopped", aNewBucketAlone}},
-	"Somebody restored, and the old store went on": {{"the restored one is kept", twoStores}},
-	"The lease has expired":                        {{"it is back", aLapsedLease}, {"it stays away", goingOnAlone}},
-	"No follower is ready":                         {{"no follower, then a stuck one", noFollower}},
-	"A failover has happened":                      {{"aof take", aTakeover}},
-	"A failover rolled back records":               {{"they are appended again", keptRecords}},
-	"Requests end in an error":                     {{"corrupt", corruptRequests}},
+	"Personal data must be erased":             {{"in store, bucket and backup", peopleToForget}, {"in a store that was moved", forgettingAfterAMove}},
+	"A copy of the store was used":             {{"the original goes on", aStartedCopy}},
+	"The bucket is lost or has a new owner":    {{"beside the program", aNewBucketBeside}, {"with the program stopped", aNewBucketAlone}},
+	"Recover records after a mistaken restore": {{"the restored one is kept", twoStores}},
+	"The lease has expired":                    {{"it is back", aLapsedLease}, {"it stays away", goingOnAlone}},
+	"No follower is ready":                     {{"no follower, then a stuck one", noFollower}},
+	"A failover has happened":                  {{"aof promote", aTakeover}},
+	"A failover rolled back records":           {{"they are appended again", keptRecords}},
+	"Requests end in an error":                 {{"corrupt", corruptRequests}},
 }
 
 // Each section of the runbook has a situation, and each of its commands is typed in one. The commands are taken from the page.

@@ -80,7 +80,7 @@ func noFollower(o *onCall) {
 	leader := o.there("--lease", "1h")
 	leader.becomes(wire.RoleLeads)
 	o.wantText(leader.c.ok2("top"), "nobody can take over", "appends stop if the bucket is away")
-	o.quoted(o.ends(exitUnavailable, "aof top").stderr, "no program serves")
+	o.quoted(o.ends(exitUnavailable, "aof top").stderr, "no program is serving")
 	o.joins("aof serve")
 	o.service.becomes(wire.RoleFollows)
 	o.finds()
@@ -100,10 +100,10 @@ func aTakeover(o *onCall) {
 	leader.c.okPipe("1\n", "append", "orders", "--ack", "bucket")
 	o.joins("aof serve")
 	o.service.becomes(wire.RoleFollows)
-	o.quoted(o.ends(exitUnavailable, "aof take").stderr, "is alive")
+	o.quoted(o.ends(exitUnavailable, "aof promote").stderr, "is alive")
 	leader.kill()
 	o.until(func() error { // the last renewal is a sign of life for a while
-		if r := o.finish(o.shell("aof take")); r.code != exitDone {
+		if r := o.finish(o.shell("aof promote")); r.code != exitDone {
 			return fmt.Errorf("%+v", r)
 		}
 		return nil
