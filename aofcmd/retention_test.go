@@ -140,7 +140,7 @@ func TestRetentionIsRefusedWithAdvice(t *testing.T) {
 		{exitUsage, "wants a whole number", []string{"set", "orders", "--max-records", "1.5"}},
 		{exitUsage, "wants a whole number", []string{"set", "orders", "--max-records", "99999999999999999999"}},
 		{exitUsage, "wants an age with its unit", []string{"plan", "--retention-age", "week"}},
-		{exitUsage, "wants a share up to 1", []string{"plan", "--retention-share", "2"}},
+		{exitUsage, "must be a share up to 1", []string{"plan", "--retention-share", "2"}},
 		{exitUsage, "the stream name is empty", []string{"set", "", "--keep-all"}},
 		{exitNotFound, "there is no stream nobody", []string{"set", "nobody", "--keep-all"}},
 		{exitNotFound, "there is no stream nobody", []string{"show", "nobody"}},

@@ -107,7 +107,7 @@ func TestAnEmptyFileOfSettingsIsFine(t *testing.T) {
 func TestAFileOfSettingsThatCannotBeReadIsAnError(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
-	c.fails(exitUsage, []string{"is a directory, not a file of settings"}, "append", "s", "--config", t.TempDir())
+	c.fails(exitUsage, []string{"is a directory, not a settings file"}, "append", "s", "--config", t.TempDir())
 	c.fails(exitUsage, []string{"--config is empty"}, "append", "s", "--config", "")
 	c.fails(exitNotFound, []string{"there is no file "}, "append", "s", "--config", program+"/x")
 	if _, err := os.Stat(c.dir); !os.IsNotExist(err) {
@@ -155,7 +155,7 @@ func TestASwitchIsOnWithoutAValue(t *testing.T) {
 			t.Errorf("%q: got %s from %s", step.args, value, from)
 		}
 	}
-	c.fails(exitUsage, []string{`"on"`, "--hot-only", `wants "true" or "false"`}, "config", "--hot-only=on")
+	c.fails(exitUsage, []string{`"on"`, "--hot-only", `must be "true" or "false"`}, "config", "--hot-only=on")
 }
 
 func TestConfigShowsWhereTheSettingsComeFrom(t *testing.T) {
@@ -171,8 +171,8 @@ func TestConfigShowsWhereTheSettingsComeFrom(t *testing.T) {
 		"max_record     1MiB     FILE, line 1\n" +
 		"max_batch      2000000  AOF_MAX_BATCH\n" +
 		"max_unflushed  32MiB    default\n" +
-		"hot_budget     the disk but for 2% or 256MiB, whichever is less  default\n" +
-		"warm_budget    the disk but for 2% or 256MiB, whichever is less  default\n" +
+		"hot_budget     free space minus 2% of the disk (at most 256MiB)  default\n" +
+		"warm_budget    free space minus 2% of the disk (at most 256MiB)  default\n" +
 		"cold           none     default\n" +
 		"local_age      none     default\n" +
 		"deleted_age    30d      default\n" +
@@ -245,14 +245,16 @@ func TestTheServersSettingsStandInATable(t *testing.T) {
 		t.Errorf("%s from %s", value, from)
 	}
 	wrong := c.file("wrong.toml", "[serve]\nlisten = \"here\"\nhot_only = true\n")
-	c.fails(exitUsage, []string{"line 2: serve.listen is \"here\"", "line 3: hot_only is a setting of the store: write it above the line [serve]"}, "config", "--config", wrong)
+	c.fails(exitUsage, []string{
+		"line 2: serve.listen is \"here\"", "line 3: hot_only is a store setting: move it above the line [serve]",
+	}, "config", "--config", wrong)
 }
 
 func TestAMistakeInTheFileMakesNoStore(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
 	for text, want := range map[string][]string{
-		"maxrecord = 1\nmax_bath = 2": {"(did you mean max_record?); line 2: unknown key", "mend the file"},
+		"maxrecord = 1\nmax_bath = 2": {"(did you mean max_record?); line 2: unknown key", "correct the file"},
 		"warm_budget = 1":             {"the settings do not fit together: warm_budget 1 is below 100KiB", "aof config"},
 	} {
 		c.fails(exitUsage, want, "append", "s", "--config", c.file("conf.toml", text))

@@ -18,7 +18,7 @@ type Mistake struct {
 
 func (m *Mistake) Error() string { return m.Text }
 
-const seeHelp = "`aof config --help` shows the settings and how their values are written"
+const seeHelp = "`aof config --help` lists the settings and their value formats"
 
 func mistake(advice, format string, args ...any) error {
 	return &Mistake{Text: fmt.Sprintf(format, args...), Advice: advice}

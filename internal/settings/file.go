@@ -32,7 +32,7 @@ func (e *Effective) readFile(flags *Flags, dir string, getenv func(string) strin
 	switch {
 	case flags.file != nil && flags.file.Changed:
 		if path = flags.file.Value.String(); path == "" {
-			return mistake("name a file, or leave the flag out", "--config is empty")
+			return mistake("name a file, or omit the flag", "--config is empty")
 		}
 	case path == "":
 		path, named = filepath.Join(dir, FileName), false
@@ -73,22 +73,22 @@ func readSmall(path string) ([]byte, error) {
 	}
 	switch {
 	case err == nil && len(data) > maxFileBytes:
-		const advice = "name a TOML file of settings"
-		return nil, mistake(advice, "%s is over %s and no file of settings", path, human.Size(maxFileBytes))
+		const advice = "name a TOML settings file"
+		return nil, mistake(advice, "%s is over %s, too large for a settings file", path, human.Size(maxFileBytes))
 	case err == nil, isMissing(err):
 		return data, err
 	}
 	if info, statErr := os.Stat(path); statErr == nil && info.IsDir() {
-		return nil, mistake("name a file", "%s is a directory, not a file of settings", path)
+		return nil, mistake("name a file", "%s is a directory, not a settings file", path)
 	}
 	return nil, &FileError{Path: path, Err: err}
 }
 
 // parse takes the settings from the text of a file. Its error names every mistake, with its line.
 func (e *Effective) parse(path string, data []byte) error {
-	const mend = "mend the file. " + seeHelp
+	const mend = "correct the file. " + seeHelp
 	if records.IsUTF16(data) {
-		return mistake("save it as UTF-8", "%s is in UTF-16, and TOML is UTF-8", path)
+		return mistake("save it as UTF-8", "%s is in UTF-16, but TOML must be UTF-8", path)
 	}
 	data = bytes.TrimPrefix(data, []byte(records.ByteOrderMark))
 	var values map[string]any
@@ -153,17 +153,17 @@ func unknownKey(key string, value any) string {
 		keys = append(keys, s.Name())
 	}
 	if slices.Contains(keys, serverTable+"."+key) {
-		return fmt.Sprintf("%s is a setting of the server: write it below a line [%s]", key, serverTable)
+		return fmt.Sprintf("%s is a server setting: move it below the line [%s]", key, serverTable)
 	}
 	if bare := strings.TrimPrefix(key, serverTable+"."); bare != key && slices.Contains(keys, bare) {
-		return fmt.Sprintf("%s is a setting of the store: write it above the line [%s]", bare, serverTable)
+		return fmt.Sprintf("%s is a store setting: move it above the line [%s]", bare, serverTable)
 	}
 	problem := fmt.Sprintf("unknown key %q", key)
 	if hint := strings.TrimSpace(human.Suggest("%s", key, keys, "")); hint != "" {
 		problem += " (" + hint + ")"
 	}
 	if _, ok := value.(map[string]any); ok {
-		problem += ": no setting stands in a table"
+		problem += ": the only table allowed is [" + serverTable + "]"
 	}
 	return problem
 }

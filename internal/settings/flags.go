@@ -10,8 +10,8 @@ type Flags struct {
 
 // AddFlags adds --config to a set, and a flag for each setting that is wanted.
 func AddFlags(set *pflag.FlagSet, wanted func(*Setting) bool) *Flags {
-	set.String("config", "", "the TOML `FILE` with the settings; "+
-		"the default is that of "+FileVariable+", or "+FileName+" in the store's directory")
+	set.String("config", "", "TOML settings `FILE`; "+
+		"by default "+FileVariable+", or else "+FileName+" in the store's directory")
 	all := &Flags{file: set.Lookup("config")}
 	for _, s := range All {
 		if !wanted(s) {

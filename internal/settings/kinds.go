@@ -115,7 +115,7 @@ func (f choiceOf) set(o *Values, text string) error {
 	case "wait":
 		*f(o) = aof.WaitWhenFull
 	default:
-		return errors.New(`wants "fail" or "wait"`)
+		return errors.New(`must be "fail" or "wait"`)
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (f switchOf) set(o *Values, text string) error {
 		*f(o) = text == "true"
 		return nil
 	}
-	return errors.New(`wants "true" or "false"`)
+	return errors.New(`must be "true" or "false"`)
 }
 
 func (f switchOf) text(o *Values) string { return strconv.FormatBool(*f(o)) }
@@ -230,7 +230,7 @@ func (f shareOf) set(o *Values, text string) error {
 		v /= 100
 	}
 	if err != nil || math.IsNaN(v) || v < 0 || v > 1 {
-		return errors.New(`wants a share up to 1, such as "0.5" or "50%"`)
+		return errors.New(`must be a share up to 1, such as "0.5" or "50%"`)
 	}
 	*f(o) = v
 	return nil
@@ -259,7 +259,7 @@ func (f addressOf) word() string { return "HOST:PORT" }
 func (f addressOf) set(o *Values, text string) error {
 	if text != human.None {
 		if _, port, err := net.SplitHostPort(text); err != nil || port == "" {
-			return errors.New(`wants a host and a port, such as "127.0.0.1:4637" or ":4637" for all addresses, or none`)
+			return errors.New(`must be HOST:PORT, such as "127.0.0.1:4637" or ":4637" for all addresses, or none`)
 		}
 	}
 	*f(o) = text
@@ -275,7 +275,7 @@ func (f levelOf) word() string { return "LEVEL" }
 
 func (f levelOf) set(o *Values, text string) error {
 	if err := new(slog.Level).UnmarshalText([]byte(text)); err != nil {
-		return errors.New("wants debug, info, warn or error")
+		return errors.New("must be debug, info, warn or error")
 	}
 	*f(o) = strings.ToLower(text)
 	return nil

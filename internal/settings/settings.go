@@ -113,7 +113,7 @@ type Row struct {
 }
 
 // wholeDisk is the meaning of a budget of 0. The number of bytes changes with the other files on the disk.
-const wholeDisk = "the disk but for 2% or 256MiB, whichever is less"
+const wholeDisk = "free space minus 2% of the disk (at most 256MiB)"
 
 var meaningOfZero = map[string]string{"hot_budget": wholeDisk, "warm_budget": wholeDisk}
 

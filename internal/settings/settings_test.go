@@ -128,9 +128,11 @@ func TestMistakesInTheFileAreNamedWithTheirLines(t *testing.T) {
 				`you mean max_batch?)`,
 		}},
 		{"one of a server in the wrong place", "tls_cert = \"cert.pem\"", []string{
-			"line 1: tls_cert is a setting of the server: write it below a line [serve]",
+			"line 1: tls_cert is a server setting: move it below the line [serve]",
 		}},
-		{"a table", "[limits]\nmax_record = 1", []string{`line 1: unknown key "limits": no setting stands in a table`}},
+		{"a table", "[limits]\nmax_record = 1", []string{
+			`line 1: unknown key "limits": the only table allowed is [serve]`,
+		}},
 		{"a key with dots", "store.max_record = 1", []string{`line 1: unknown key "store"`}},
 		{"the directory", "dir = \"x\"", []string{"line 1: dir cannot be set in a file: use --dir or AOF_DIR"}},
 		{"a boolean", "max_record = true", []string{"line 1: max_record is the boolean true: it wants a size such as"}},
@@ -144,7 +146,7 @@ func TestMistakesInTheFileAreNamedWithTheirLines(t *testing.T) {
 			"close_timeout is the number 10: it wants a duration with its unit",
 		}},
 		{"a duration below nothing", `close_timeout = "-1s"`, []string{`close_timeout is "-1s": it wants a duration`}},
-		{"a word for true or false", `hot_only = "yes"`, []string{`hot_only is "yes": it wants "true" or "false"`}},
+		{"a word for true or false", `hot_only = "yes"`, []string{`hot_only is "yes": it must be "true" or "false"`}},
 		{"no URL", `cold = "bucket"`, []string{
 			`cold is "bucket": it wants the URL of a bucket, or none: the URL begins with neither file:// nor ` +
 				`s3://; want file:///directory or s3://bucket/prefix`,
@@ -153,8 +155,12 @@ func TestMistakesInTheFileAreNamedWithTheirLines(t *testing.T) {
 			`unknown setting "endpont": did you mean "endpoint"?`,
 		}},
 		{"a URL with a secret", `cold = "s3://key:hush@b/p"`, []string{`cold is "s3://...@b/p": it wants`}},
-		{"a number for true or false", "hot_only = 1", []string{`hot_only is the number 1: it wants "true" or "false"`}},
-		{"a boolean for a choice", "when_full = true", []string{`when_full is the boolean true: it wants "fail" or "wait"`}},
+		{"a number for true or false", "hot_only = 1", []string{
+			`hot_only is the number 1: it must be "true" or "false"`,
+		}},
+		{"a boolean for a choice", "when_full = true", []string{
+			`when_full is the boolean true: it must be "fail" or "wait"`,
+		}},
 		{"too little for packs", "warm_budget = 1", []string{
 			"warm_budget 1 is below 100KiB, the minimum for packs cut from hot files of 16KiB",
 			"lower hot_file_size, or set hot_only",
@@ -230,6 +236,17 @@ func TestTheDocumentHasEverySetting(t *testing.T) {
 		line := "| `" + s.Key + "` | `" + s.Variable() + "` | `--" + s.Flag() + "` | " + s.Help + " |\n"
 		if !strings.Contains(string(doc), line) {
 			t.Errorf("docs/reference/settings.md has no line %s", line)
+		}
+	}
+}
+
+// A default that a description names is the one that applies.
+func TestDescriptionsNameTheRealDefaults(t *testing.T) {
+	e := loaded(t)
+	for _, s := range All {
+		_, named, found := strings.Cut(s.Help, "(default ")
+		if actual := e.Row(s).Value; found && named != actual+")" {
+			t.Errorf("%s is %s by default, but its description is %q", s.Key, actual, s.Help)
 		}
 	}
 }

@@ -45,176 +45,174 @@ func (s *Setting) IsLimit() bool { return strings.HasPrefix(s.Key, "retention_")
 var All = []*Setting{
 	{
 		Key: "hot_file_size", field: "HotFileSize",
-		Help:  "size of the largest journal files made from now on; they begin small",
+		Help:  "maximum size of new journal files (default 64MiB)",
 		value: sizeOf(func(o *Values) *int64 { return &o.HotFileSize }),
 	},
 	{
 		Key: "max_record", field: "MaxRecord",
-		Help:  "size of the largest record, with its type and headers",
+		Help:  "maximum size of a record, including its type and headers (default 16MiB)",
 		value: sizeOf(func(o *Values) *int64 { return &o.MaxRecord }),
 	},
 	{
 		Key: "max_batch", field: "MaxBatch",
-		Help:  "size of the largest batch, headers included",
+		Help:  "maximum size of a batch, including framing (default 32MiB)",
 		value: sizeOf(func(o *Values) *int64 { return &o.MaxBatch }),
 	},
 	{
 		Key: "max_unflushed", field: "MaxUnflushed",
-		Help:  "how much may be accepted but not on disk yet",
+		Help:  "maximum size of accepted records that are not yet on disk (default 32MiB)",
 		value: sizeOf(func(o *Values) *int64 { return &o.MaxUnflushed }),
 	},
 	{
 		Key: "hot_budget", field: "HotBudget",
-		Help:  "disk space for everything except packs; 0: all that is free, less 2 % of the disk and room for some packs",
+		Help:  "disk space for everything except packs; by default, all free space less a reserve",
 		value: sizeOf(func(o *Values) *int64 { return &o.HotBudget }),
 	},
 	{
 		Key: "warm_budget", field: "WarmBudget",
-		Help:  "disk space for packs; 0: all that is free, less the same",
+		Help:  "disk space for packs; by default, all free space less a reserve",
 		value: sizeOf(func(o *Values) *int64 { return &o.WarmBudget }),
 	},
 	{
 		Key: "cold", field: "Cold",
-		Help:  "bucket that packs are uploaded to: file:///directory, s3://bucket/prefix, or none",
+		Help:  "bucket to upload to: file:///directory, s3://bucket/prefix or none",
 		value: urlOf(func(o *Values) *string { return &o.Bucket }),
 	},
 	{
 		Key: "local_age", field: "LocalAge",
-		Help:  "how long records stay on the disk once the bucket has them; none: as long as there is room",
+		Help:  "age at which uploaded records are evicted from the disk; by default, only when space is needed",
 		value: ageOf(func(o *Values) *time.Duration { return &o.LocalAge }),
 	},
 	{
 		Key: "deleted_age", field: "DeletedAge",
-		Help:  "how long deleted or trimmed records may stay in a pack next to others; none: no limit",
+		Help:  "how long deleted records may remain in shared packs, or none for no limit (default 30d)",
 		value: untilOf(func(o *Values) *time.Duration { return &o.DeletedAge }),
 	},
 	{
 		Key: "hot_only", field: "HotOnly",
-		Help:  "stop cutting journal files into packs",
+		Help:  "do not compress journal files into packs",
 		value: switchOf(func(o *Values) *bool { return &o.HotOnly }),
 	},
 	{
 		Key: "retention_age", field: "Retention.MaxAge",
-		Help:  "age at which records may be trimmed, in streams without their own limits; none: no limit",
+		Help:  "retention age for streams without their own limits (default none)",
 		value: ageOf(func(o *Values) *time.Duration { return &o.Retention.MaxAge }),
 	},
 	{
 		Key: "retention_bytes", field: "Retention.MaxBytes",
-		Help:  "how many bytes each of these streams keeps; none: no limit",
+		Help:  "retention size for streams without their own limits (default none)",
 		value: keptOf(func(o *Values) *int64 { return &o.Retention.MaxBytes }),
 	},
 	{
 		Key: "retention_records", field: "Retention.MaxRecords",
-		Help:  "how many records each of these streams keeps; none: no limit",
+		Help:  "retention count for streams without their own limits (default none)",
 		value: countOf(func(o *Values) *int64 { return &o.Retention.MaxRecords }),
 	},
 	{
 		Key: "retention_share", field: "RetentionShare",
-		Help:  "share of the records with the same age limit that may expire at once without confirmation",
+		Help:  "fraction of records that may expire at once without confirmation (default 0.5)",
 		value: shareOf(func(o *Values) *float64 { return &o.RetentionShare }),
 	},
 	{
 		Key: "when_full", field: "WhenFull",
-		Help:  "what an append does if there is no room and none is being made",
+		Help:  "whether appends to a full store fail or wait (default fail)",
 		value: choiceOf(func(o *Values) *aof.WhenFull { return &o.WhenFull }),
 	},
 	{
 		Key: "close_timeout", field: "CloseTimeout",
-		Help:  "how long closing waits for accepted records to become durable",
+		Help:  "how long closing waits for accepted records to become durable (default 10s)",
 		value: durationOf(func(o *Values) *time.Duration { return &o.CloseTimeout }),
 	},
 	{
 		Key: "must_exist", field: "MustExist",
-		Help:  "refuse to begin a store where there is none, for instance because its disk is not mounted",
+		Help:  "fail instead of creating a new store, for example if its disk is not mounted",
 		value: switchOf(func(o *Values) *bool { return &o.MustExist }),
 	},
 	{
 		Key: "listen", OfServer: true,
-		Help:  "address to serve, or none for the socket in the directory alone",
+		Help:  "address to listen on, or none for the Unix socket only (default 127.0.0.1:4637)",
 		value: addressOf(func(o *Values) *string { return &o.Server.Listen }),
 	},
 	{
 		Key: "tls_cert", OfServer: true,
-		Help:  "file with the certificate, and those that vouch for it, in PEM",
+		Help:  "PEM file with the TLS certificate chain",
 		value: textOf(func(o *Values) *string { return &o.Server.Cert }),
 	},
 	{
 		Key: "tls_key", OfServer: true,
-		Help:  "file with its key",
+		Help:  "PEM file with the TLS private key",
 		value: textOf(func(o *Values) *string { return &o.Server.Key }),
 	},
 	{
 		Key: "plain_http", OfServer: true,
-		Help:  "serve other machines without TLS, because a proxy or a mesh encrypts",
+		Help:  "serve other machines without TLS, for use behind a proxy that encrypts",
 		value: switchOf(func(o *Values) *bool { return &o.Server.PlainHTTP }),
 	},
 	{
 		Key: "tokens", OfServer: true,
-		Help:  "file with the tokens; the default is tokens.toml in the directory",
+		Help:  "token file; by default, tokens.toml in the store's directory",
 		value: textOf(func(o *Values) *string { return &o.Server.Tokens }),
 	},
 	{
 		Key: "guests", OfServer: true,
-		Help:  "let everybody on this machine list, read, create and append without a token",
+		Help:  "let local users list, read, create and append without a token",
 		value: switchOf(func(o *Values) *bool { return &o.Server.Guests }),
 	},
 	{
 		Key: "remote_admin", OfServer: true,
-		Help:  "let the rights trim, delete and admin count on the address too",
+		Help:  "honour the trim, delete and admin permissions over the network, not only on the Unix socket",
 		value: switchOf(func(o *Values) *bool { return &o.Server.RemoteAdmin }),
 	},
 	{
 		Key: "cors_origin", OfServer: true,
-		Help:  "web pages whose scripts may use the server, such as https://app.example, separated by commas",
+		Help:  "comma-separated origins allowed by CORS, such as https://app.example",
 		value: textOf(func(o *Values) *string { return &o.Server.Origins }),
 	},
 	{
 		Key: "metrics_streams", OfServer: true,
-		Help:  "streams with metrics of their own, such as orders,payments.*",
+		Help:  "streams that get per-stream metrics, such as orders,payments.*",
 		value: textOf(func(o *Values) *string { return &o.Server.MetricsStreams }),
 	},
 	{
 		Key: "max_followers", OfServer: true,
-		Help: "requests that may wait for records at once, 5000 by default: a consumer has one for each stream " +
-			"that it follows",
+		Help:  "maximum number of live readers, counted per request (default 5000)",
 		value: countOf(func(o *Values) *int64 { return &o.Server.MaxFollowers }),
 	},
 	{
 		Key: "upload_every", OfServer: true,
-		Help: "how often the bucket gets what is new, such as 5m; none waits until a journal file is full. " +
-			"The default is 1s, and none in a bucket that an earlier version began",
+		Help: "upload interval, or none to upload only full journal files; by default 1s, or none in a bucket " +
+			"created by an earlier version",
 		value: rhythmOf{func(o *Values) *time.Duration { return &o.Server.UploadEvery }},
 	},
 	{
 		Key: "lease", OfServer: true,
-		Help: "makes a pair of the servers with this bucket, such as 15s: one leads, and the other takes over after " +
-			"that time. Appends stop while the bucket is away for longer; none: end the pair",
+		Help: "enable failover with a lease of this length, such as 15s; appends stop if the bucket is " +
+			"unreachable for longer; none disables failover",
 		value: leaseOf(func(o *Values) *time.Duration { return &o.Server.Lease }),
 	},
 	{
 		Key: "name", OfServer: true,
-		Help:  "name of this machine in a pair; the default is that of the host",
+		Help:  "name of this machine in a failover pair; by default, the host name",
 		value: textOf(func(o *Values) *string { return &o.Server.Name }),
 	},
 	{
 		Key: "address", OfServer: true,
-		Help:  "URL at which clients reach this machine of a pair; the default is made of listen and the name of the host",
+		Help:  "URL at which clients reach this machine of a pair; by default, derived from listen and the host name",
 		value: textOf(func(o *Values) *string { return &o.Server.Address }),
 	},
 	{
 		Key: "drain", OfServer: true,
-		Help:  "how long to serve on after the signal to end, while /readyz says 503",
+		Help:  "how long to keep serving after a stop signal, while /readyz returns 503",
 		value: durationOf(func(o *Values) *time.Duration { return &o.Server.Drain }),
 	},
 	{
 		Key: "lock_wait", OfServer: true,
-		Help: "how long to wait for the address and the store, such as for the previous program to let go of " +
-			"them; the default is 45s longer than drain",
+		Help:  "how long to wait for another process to release the address and the store; by default, drain plus 45s",
 		value: durationOf(func(o *Values) *time.Duration { return &o.Server.LockWait }),
 	},
 	{
 		Key: "log_level", OfServer: true,
-		Help:  "debug, which has every request, info, warn or error",
+		Help:  "debug (logs every request), info, warn or error (default info)",
 		value: levelOf(func(o *Values) *string { return &o.Server.LogLevel }),
 	},
 }
