@@ -1,6 +1,8 @@
 package aofcmd
 
 import (
+	"bytes"
+	"compress/gzip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,28 +11,42 @@ import (
 	"testing"
 )
 
-// What the page about old files shows is typed here, one block after the other: a text block is what the sh block before it prints.
+// oldLogs writes the files that the page on importing mentions, and returns their parent directory.
+func oldLogs(c *cli) string {
+	c.t.Helper()
+	here := c.t.TempDir()
+	for name, lines := range map[string]string{
+		"logs/app.log.10.gz": "\xef\xbb\xbf2024-06-20T10:00:00Z ERROR on another day\r\n\r\n",
+		"logs/app.log.2.gz":  "2024-07-02T09:00:00Z ERROR payment timeout\n  at shop.Pay.charge(Pay.java:10)\n",
+		"logs/app.log.1":     "2024-07-02T11:00:00Z INFO caf\xe9 without a newline",
+		"logs/app.log":       "2024-07-04T09:00:00Z INFO newest\n",
+		"hosts/web1.log":     "one\n",
+		"hosts/web2.log":     "two\n",
+	} {
+		data, path := []byte(lines), filepath.Join(here, name)
+		if strings.HasSuffix(name, ".gz") {
+			var packed bytes.Buffer
+			w := gzip.NewWriter(&packed)
+			_, err := w.Write(data)
+			c.must(err)
+			c.must(w.Close())
+			data = packed.Bytes()
+		}
+		c.must(os.MkdirAll(filepath.Dir(path), 0o700))
+		c.must(os.WriteFile(path, data, 0o600))
+	}
+	return here
+}
+
+// The blocks of the page on importing are run in order. A text block is the output of the sh block before it.
 func TestOldFilesAreImportedAsThePageSays(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("jq"); err != nil {
-		t.Skip("the page needs jq")
-	}
 	text, err := os.ReadFile("../docs/logs/importing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, c, here := string(text), newCLI(t), t.TempDir()
-	if err := os.Mkdir(filepath.Join(here, "old"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	for name, lines := range map[string]string{ // with all that the page speaks of
-		"2023": "\xef\xbb\xbf" + `{"time":"2023-03-01T10:00:00Z","item":"milk"}` + "\r\n\r\n" + `{"time":"2023-03-01T10:05:00Z","item":"caf\u00e9"}` + "\r\n",
-		"2024": `{"time":"2024-07-02T09:00:00Z","item":"caf` + "\xe9" + `"}` + "\n" + `{"time":"2024-07-02T09:0`,
-	} {
-		if err := os.WriteFile(filepath.Join(here, "old", name+".jsonl"), []byte(lines), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	page, c := string(text), newCLI(t)
+	here := oldLogs(c)
 	typed := func(commands string) string {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", commands)
@@ -42,10 +58,10 @@ func TestOldFilesAreImportedAsThePageSays(t *testing.T) {
 	for _, m := range blocks {
 		switch {
 		case m[1] != "": // an import that was ended behind its second record
-			typed("aof rm shop; head -n 2 clean.jsonl | aof append shop --event-time")
+			typed("aof rm app; head -n 2 all.log | aof append app --event-time")
 		case m[2] == "sh":
 			printed = typed(m[3])
-			if advice := regexp.MustCompile("append the rest: `(.*)`").FindStringSubmatch(printed); advice != nil {
+			if advice := regexp.MustCompile("`(aof append .* --skip .*)`").FindStringSubmatch(printed); advice != nil {
 				typed(advice[1])
 			}
 		default:
@@ -54,10 +70,15 @@ func TestOldFilesAreImportedAsThePageSays(t *testing.T) {
 			}
 		}
 	}
-	if got := c.ok("cat", "shop", "--format", "json"); len(blocks) < 9 || strings.Count(got, `"event_time":"202`) != 3 {
+	got := c.ok("cat", "app", "--format", "json")
+	if len(blocks) < 9 || strings.Count(got, `"event_time":"202`) != 4 {
 		t.Errorf("%d blocks, and the stream holds\n%s", len(blocks), got)
 	}
-	if got := c.ok("ls"); !strings.Contains(got, "shop.2023") || !strings.Contains(got, "shop.2024") {
+	inOrder := regexp.MustCompile(`\A2024-06-20.* day\n.* timeout\n  at .*\n.* newline\n.* newest\n\z`)
+	if got := c.ok("cat", "app"); !inOrder.MatchString(got) {
+		t.Errorf("the lines are not clean and in order:\n%q", got)
+	}
+	if got := c.ok("ls"); !strings.Contains(got, "web1") || !strings.Contains(got, "web2") {
 		t.Errorf("no stream was made of each file:\n%s", got)
 	}
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/aof2/aof/aofhttp"
 )
 
-// What Vector's http sink and Fluent Bit's http output send, with the address and the token that docs/reference/http.md gives. Both drop what is answered
-// with 4xx, so the very first request has to be taken.
+// These are the requests of Vector's http sink and Fluent Bit's http output, with the address and the token that
+// docs/logs/collecting.md gives. Both drop a batch after a 4xx response, so the very first request has to succeed.
 func TestLogShippersSendOneRecordForEachEvent(t *testing.T) {
-	text := page(t, "reference/http.md")
+	text := page(t, "logs/collecting.md")
 	found := func(pattern string) string {
 		t.Helper()
 		m := regexp.MustCompile(pattern).FindStringSubmatch(text)
 		if m == nil {
-			t.Fatalf("docs/reference/http.md has no %s", pattern)
+			t.Fatalf("docs/logs/collecting.md has no %s", pattern)
 		}
 		return m[1]
 	}
