@@ -25,19 +25,19 @@ func serveStore(ctx context.Context, dir, address string) (err error) {
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
 
-	// Those that `aof token create NAME --allow GRANT` makes. A change counts within seconds.
+	// The tokens that `aof token create` writes. Changes take effect within seconds.
 	tokens, err := tokenfile.Open(filepath.Join(dir, tokenfile.Name), nil)
 	if err != nil {
 		return err
 	}
 	h, err := aofhttp.New(store, aofhttp.Options{
 		Allow:   tokens.Allow,
-		Command: aofcmd.Command(store, dir), // for verbs such as `aof append`; leave it out to link less
+		Command: aofcmd.Command(store, dir), // optional: serves commands such as `aof trim`
 	})
 	if err != nil {
 		return err
 	}
-	local, err := aofhttp.ServeLocal(dir, h) // whoever owns the directory needs no token
+	local, err := aofhttp.ServeLocal(dir, h) // a Unix socket for the directory's owner
 	if err != nil {
 		return err
 	}
@@ -46,19 +46,19 @@ func serveStore(ctx context.Context, dir, address string) (err error) {
 	mux := http.NewServeMux()
 	mux.Handle("/aof/", http.StripPrefix("/aof", h)) // aof --server https://HOST/aof
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
-	server.RegisterOnShutdown(h.Drain)            // or Shutdown would wait for those who follow a stream
-	listener, err := aofhttp.Listen(ctx, address) // which leaves the store enough files
+	server.RegisterOnShutdown(h.Drain)            // otherwise Shutdown waits for live readers
+	listener, err := aofhttp.Listen(ctx, address) // reserves file descriptors for the store
 	if err != nil {
 		return err
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- server.Serve(listener) }() // ServeTLS if others than this machine use it
+	go func() { ended <- server.Serve(listener) }() // use ServeTLS for other machines
 	select {
 	case err := <-ended:
 		return err
 	case <-ctx.Done():
 	}
-	end, done := context.WithTimeout(context.WithoutCancel(ctx), 15*time.Second) // ctx is over
+	end, done := context.WithTimeout(context.WithoutCancel(ctx), 15*time.Second) // ctx has ended
 	defer done()
 	return server.Shutdown(end)
 }

@@ -44,7 +44,7 @@ export class Events {
   show() {
     const text = this.filter.value.toLowerCase();
     const todo = (e) => this.advice?.get(e.event)?.todo ?? '';
-    const matters = (e) => e.error || !/^nothing/.test(todo(e));
+    const matters = (e) => e.error || !/^nothing/i.test(todo(e));
     const shown = this.all.filter((e) => (!this.only.checked || matters(e)) && (!text || JSON.stringify(e).toLowerCase().includes(text)));
     say(this.told, shown.length || !this.all.length ? `${many(shown.length, 'event')}${shown.length < this.all.length ? ` of ${many(this.all.length, 'event')}` : ''}` : `None of the last ${many(this.all.length, 'event')} needs anybody.`);
     fill(this.list, joined(shown).map(({e, times}) => el(`li${e.error ? '.error' : ''}`, null,
