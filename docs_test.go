@@ -168,34 +168,47 @@ func bare(code string) string {
 	return strings.Trim(strings.Join(lines, "\n"), "\n")
 }
 
-// What a page shows of an example stands in the example, line by line.
-func TestThePagesShowTheExamplesAsTheyAre(t *testing.T) {
-	files, err := filepath.Glob("example_*_test.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	files = append(files, "object/location/example_test.go", "aofcmd/example_test.go", "aofclient/example_queue_test.go") // they link what this package does not
-	files = append(files, "examples/bank/bank.go", "examples/course/school.go")
+// exampleSources returns the code of all examples that the Go guide may quote, without indentation.
+func exampleSources(t *testing.T) string {
+	t.Helper()
 	var code strings.Builder
-	for _, name := range files {
-		b, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
+	for _, pattern := range []string{
+		"example_*_test.go", "aofclient/example*_test.go", "aofcmd/example_test.go", "object/location/example_test.go",
+		"examples/course/school.go", "examples/resume/main.go",
+	} {
+		files, err := filepath.Glob(pattern)
+		if err != nil || len(files) == 0 {
+			t.Fatalf("no example matches %s: %v", pattern, err)
 		}
-		code.WriteString(bare(string(b)) + "\n")
+		for _, name := range files {
+			b, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			code.WriteString(bare(string(b)) + "\n")
+		}
 	}
-	pages := []string{"docs/go/embedding.md", "docs/go/blocking.md", "docs/go/work-queue.md", "docs/go/commits.md"}
+	return code.String()
+}
+
+// Every Go block in the Go guide is a line-by-line excerpt of a tested example.
+func TestThePagesShowTheExamplesAsTheyAre(t *testing.T) {
+	code := exampleSources(t)
+	pages, err := filepath.Glob("docs/go/*.md")
+	if err != nil || len(pages) < 8 {
+		t.Fatalf("the Go guide has the pages %v: %v", pages, err)
+	}
 	for _, page := range pages {
 		b, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
 		}
 		shown := goExcerpt.FindAllStringSubmatch(string(b), -1)
-		if len(shown) < 2 {
+		if len(shown) < 2 || len(shown) != strings.Count(string(b), "```go") {
 			t.Errorf("%s shows %d examples; it was not understood", page, len(shown))
 		}
 		for _, m := range shown {
-			if !strings.Contains(code.String(), bare(m[1])+"\n") {
+			if !strings.Contains(code, bare(m[1])+"\n") {
 				t.Errorf("%s shows code that no example has:\n%s", page, m[1])
 			}
 		}

@@ -19,14 +19,15 @@ import (
 // digest is the SHA-256 of an entry as it was appended.
 type digest [sha256.Size]byte
 
-// auditEntry says who did what. It holds the digest of the previous entry, so changing, removing or inserting an entry
-// changes the digests of all entries after it.
+// auditEntry records a user and an action. It holds the digest of the previous entry, so changing, removing or
+// inserting an entry changes the digests of all later entries.
 type auditEntry struct {
 	Who, What string
 	Before    digest
 }
 
-// receipt, kept outside the log, proves an entry: the log must still have an entry with this digest at this seq.
+// receipt proves that an entry was written. Store it outside the log: the log must always have an entry with this
+// digest at this sequence number.
 type receipt struct {
 	Seq    aof.Seq
 	Digest digest
@@ -50,7 +51,7 @@ func openAudit(ctx context.Context, store *aof.Store) (*auditLog, error) {
 	l := &auditLog{entries: st}
 	b := st.Bounds()
 	if l.mu.last.Seq = b.Next - 1; b.First == b.Next {
-		return l, nil // it is empty
+		return l, nil // the log is empty
 	}
 	r, err := st.Reader(aof.ReaderOptions{Last: 1})
 	if err != nil {
@@ -65,7 +66,8 @@ func openAudit(ctx context.Context, store *aof.Store) (*auditLog, error) {
 	return l, nil
 }
 
-// add returns when the entry is durable. A receipt with an error means that it was accepted but may not be durable.
+// add returns when the entry is durable. If it returns both a receipt and an error, the entry was accepted but may not
+// be durable.
 func (l *auditLog) add(ctx context.Context, who, what string) (receipt, error) {
 	for {
 		got, err := l.try(auditEntry{Who: who, What: what})
@@ -84,7 +86,8 @@ func (l *auditLog) add(ctx context.Context, who, what string) (receipt, error) {
 	}
 }
 
-// try chains the entry to the last one and appends it. It can do so under a mutex, because a Try call never waits for the disk.
+// try chains the entry to the previous one and appends it. Holding the mutex is safe, because a Try call never waits
+// for the disk.
 func (l *auditLog) try(e auditEntry) (receipt, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -101,8 +104,8 @@ func (l *auditLog) try(e auditEntry) (receipt, error) {
 	return l.mu.last, nil
 }
 
-// between calls f for the entries that the store accepted from one time to another. It reads on behind that, because the clock may have been
-// ahead for a while.
+// between calls f for the entries that the store accepted in a time range. It reads to the end of the stream, because
+// times can be out of order if the clock was adjusted.
 func (l *auditLog) between(ctx context.Context, from, until time.Time, f func(aof.Record)) error {
 	r, err := l.entries.Reader(aof.ReaderOptions{FromTime: from, ToNewest: true})
 	if err != nil {
@@ -122,8 +125,8 @@ func (l *auditLog) between(ctx context.Context, from, until time.Time, f func(ao
 
 var errTampered = errors.New("this is not the log that was written")
 
-// checkChain reads r, which stands before the oldest entry, to its end. It compares every entry with the previous one, and
-// the receipts with their entries. If older entries were trimmed, it trusts the oldest one left.
+// checkChain reads r from the oldest entry to the end. It checks every entry against the previous one, and every
+// receipt against its entry. If older entries were trimmed, it trusts the oldest remaining entry.
 func checkChain(ctx context.Context, r *aof.Reader, receipts ...receipt) error {
 	want := map[aof.Seq]digest{}
 	for _, rc := range receipts {
@@ -157,8 +160,9 @@ func checkChain(ctx context.Context, r *aof.Reader, receipts ...receipt) error {
 	return nil
 }
 
-// An audit log: every entry is durable when add returns and is chained to the previous one, entries can be found by time,
-// and an auditor can check everything without the store's lock, while the program is running.
+// This example is a tamper-evident audit log. Each entry is durable when add returns and contains the hash of the
+// previous entry. Entries can be found by time, and an auditor can verify the log while the program is running. Entries
+// after the newest receipt can be removed unnoticed, and the chain does not cover the times that the store assigns.
 func Example_auditLog() {
 	dir, err := os.MkdirTemp("", "aof-example-")
 	if err != nil {
@@ -167,7 +171,7 @@ func Example_auditLog() {
 	defer func() { _ = os.RemoveAll(dir) }()
 	ctx := context.Background()
 	noon := time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
-	var hour atomic.Int64 // the store asks for the time from goroutines of its own
+	var hour atomic.Int64 // the store also reads the clock from background goroutines
 	clock := func() time.Time { return noon.Add(time.Duration(hour.Load()) * time.Hour) }
 	store, err := aof.Open(ctx, dir, &aof.Options{Now: clock})
 	if err != nil {

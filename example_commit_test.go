@@ -10,7 +10,8 @@ import (
 	"github.com/aof2/aof"
 )
 
-// The first student gets the place. The second commit names the same state, and is refused without effect.
+// Two students compete for the first seat in a course. The first commit succeeds. The condition of the second no longer
+// holds, so it appends nothing to either stream.
 func ExampleStore_Commit() {
 	dir, err := os.MkdirTemp("", "aof-example-")
 	if err != nil {
@@ -33,11 +34,11 @@ func ExampleStore_Commit() {
 		var refused *aof.ConditionError
 		switch {
 		case errors.As(err, &refused):
-			fmt.Println(refused.Failed[0].Condition.Stream, "goes on at", refused.Failed[0].Next)
+			fmt.Println(refused.Failed[0].Condition.Stream, "continues at", refused.Failed[0].Next)
 		case err != nil:
 			log.Fatal(err)
 		default:
-			fmt.Println(student, "has place", done.Parts[0].First)
+			fmt.Println(student, "has seat", done.Parts[0].First)
 		}
 	}
 	fmt.Println(store.StreamNames(""))
@@ -45,7 +46,7 @@ func ExampleStore_Commit() {
 		log.Fatal(err)
 	}
 	// Output:
-	// ann has place 1
-	// course-7 goes on at 2
+	// ann has seat 1
+	// course-7 continues at 2
 	// [ann course-7]
 }

@@ -14,14 +14,14 @@ import (
 	"github.com/aof2/aof/object/objecttest"
 )
 
-// A service keeps records for 30 days, of which the last week stays on its disk. With that disk it loses a minute at most. Who leaves is
-// forgotten everywhere.
+// This store retains records for 30 days and keeps the last week on its local disk. It uploads once a minute, and
+// Upload empties the backlog immediately. Forget then erases one customer from both the disk and the bucket.
 func ExampleStore_Upload() {
 	ctx := context.Background()
 	dir, remove := exampleDir()
 	defer remove()
 
-	bucket := objecttest.NewMemory() // for an example: package object/location opens s3://bucket/prefix
+	bucket := objecttest.NewMemory() // in production, use location.Open with an s3:// URL
 	store, err := aof.Open(ctx, dir, &aof.Options{
 		Cold:        bucket,
 		UploadEvery: time.Minute,
@@ -32,7 +32,7 @@ func ExampleStore_Upload() {
 		log.Fatal(err)
 	}
 
-	for _, name := range []string{"customer/17", "customer/18"} { // a stream for each person, so that one can be forgotten
+	for _, name := range []string{"customer/17", "customer/18"} { // one stream per person, to allow erasure
 		customer, err := store.OpenStream(ctx, name, nil)
 		if err != nil {
 			log.Fatal(err)
@@ -41,13 +41,13 @@ func ExampleStore_Upload() {
 			log.Fatal(err)
 		}
 	}
-	if err := store.Upload(ctx); err != nil { // also before the machine is given back
+	if err := store.Upload(ctx); err != nil { // for example, before decommissioning the machine
 		log.Fatal(err)
 	}
 	fmt.Println("only on this disk:", store.Stats().OnlyHere.Records)
 
 	if err := store.Forget(ctx, "customer/17", aof.ForgetOptions{}); err != nil {
-		log.Fatal(err) // a *RemainsError says where records may still be; the same call goes on
+		log.Fatal(err) // a *RemainsError lists the remaining copies; call Forget again to continue
 	}
 	fmt.Println("customers:", store.StreamNames("customer/"))
 
@@ -59,7 +59,7 @@ func ExampleStore_Upload() {
 	// customers: [customer/18]
 }
 
-// A byte changes on the disk, in the only copy of a record. Last night's backup has the record.
+// Mend repairs damage from a backup. Here, one byte changes on disk in the only copy of a record.
 func ExampleStore_Mend() {
 	ctx := context.Background()
 	dir, remove := exampleDir()
@@ -93,20 +93,20 @@ func ExampleStore_Mend() {
 	defer backup.Close()
 	mended, err := store.Mend(ctx, backup, aof.VerifyOptions{})
 	must(err)
-	fmt.Println("files mended:", len(mended.Mended))
+	fmt.Println("files repaired:", len(mended.Mended))
 	for rec, err := range orders.Read(ctx, aof.ReaderOptions{ToNewest: true}) {
 		must(err)
 		fmt.Println(string(rec.Data))
 	}
 	// Output:
 	// damaged: record 2 of orders
-	// files mended: 1
+	// files repaired: 1
 	// a lamp
 	// a chair
 	// a table
 }
 
-// A payment is acknowledged only once no lost disk can take it back.
+// A payment is confirmed only when it is in the bucket, where it survives the loss of the disk or the machine.
 func ExampleStream_WaitInBucket() {
 	ctx := context.Background()
 	dir, remove := exampleDir()
@@ -124,7 +124,7 @@ func ExampleStream_WaitInBucket() {
 	soon, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	seq, err := payments.AppendBatch(soon, &aof.Batch{Records: []aof.Entry{{Data: []byte("12.50")}}, Ack: aof.AckBucket})
-	if errors.Is(err, aof.ErrUnsettled) { // the record has its seq: wait for it, and do not append it again
+	if errors.Is(err, aof.ErrUnsettled) { // the record was accepted: keep waiting, and do not append it again
 		err = payments.WaitInBucket(ctx, seq)
 	}
 	if err != nil {
@@ -136,7 +136,7 @@ func ExampleStream_WaitInBucket() {
 	// Output: 1 12.50 <nil>
 }
 
-// Another machine reads the log from its bucket, while the store goes on.
+// Any machine can read the log from its bucket while the store is running.
 func ExampleInspectBucket() {
 	ctx := context.Background()
 	dir, remove := exampleDir()
@@ -167,8 +167,8 @@ func ExampleInspectBucket() {
 	// Output: 1 a lamp
 }
 
-// This store keeps a month of every stream, except "audit", which keeps everything, and
-// "sensor", which keeps two records. The plan says what would be trimmed.
+// This store retains 30 days of every stream, except that "audit" retains everything and "sensor" retains two records.
+// PlanRetention reports what would be trimmed, and RunRetention trims it.
 func ExampleStore_PlanRetention() {
 	ctx := context.Background()
 	dir, remove := exampleDir()
@@ -181,7 +181,7 @@ func ExampleStore_PlanRetention() {
 	s, err := aof.Open(ctx, dir, &aof.Options{
 		HotFileSize:     1 << 20,
 		Retention:       aof.Retention{MaxAge: 30 * 24 * time.Hour},
-		RetentionManual: true, // or the store would trim before the plan is made
+		RetentionManual: true, // by default, the store trims in the background
 	})
 	must(err)
 	_, err = s.CreateStream(ctx, "audit", &aof.StreamOptions{Retention: &aof.Retention{}})
@@ -209,7 +209,7 @@ func ExampleStore_PlanRetention() {
 	// the first is now 2
 }
 
-// A program that trims and then ends calls Reclaim first. Otherwise the disk space stays taken until the next append.
+// Call Reclaim if the program exits right after trimming. Otherwise the disk space is not freed until the next append.
 func ExampleStore_Reclaim() {
 	ctx := context.Background()
 	dir, remove := exampleDir()

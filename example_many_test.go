@@ -10,14 +10,14 @@ import (
 	"github.com/aof2/aof"
 )
 
-// totals is what a consumer has made of all orders so far, and the position behind the last of them. Both are saved together, as in one row or one
-// transaction of a database: so each order counts once, whatever breaks.
+// totals holds the results of a consumer and its position. Saving both atomically, as in one database transaction,
+// ensures that each order is counted exactly once.
 type totals struct {
 	After  aof.Position
-	Orders map[string]int // by customer, who has a stream
+	Orders map[string]int // by stream; each customer has one
 }
 
-// count counts orders until ctx ends or save fails. Those of streams that are created meanwhile are among them.
+// count counts orders until ctx ends or save fails. It includes streams that are created while it runs.
 func (t *totals) count(ctx context.Context, store *aof.Store, save func(*totals) error) error {
 	for rec, err := range store.Read(ctx, aof.StoreReaderOptions{Prefix: "orders/", After: t.After}) {
 		if err != nil {
@@ -32,6 +32,7 @@ func (t *totals) count(ctx context.Context, store *aof.Store, save func(*totals)
 	return nil
 }
 
+// A live reader counts the orders in all streams whose names share a prefix.
 func ExampleStore_Read() {
 	ctx := context.Background()
 	dir, err := os.MkdirTemp("", "aof-example-")

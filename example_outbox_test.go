@@ -13,8 +13,8 @@ import (
 	"github.com/aof2/aof"
 )
 
-// order is a change, and message tells others about it. They are records of one batch: after a crash both are there, or
-// neither.
+// order is a state change, and message is the notification about it. They are appended in one batch, so a crash
+// preserves both or neither.
 type order struct {
 	Customer string
 	Amount   int
@@ -24,7 +24,7 @@ type message struct {
 	To, Text string
 }
 
-// outboxRecord is either of them.
+// outboxRecord holds either an order or a message.
 type outboxRecord struct {
 	Order   *order   `json:",omitempty"`
 	Message *message `json:",omitempty"`
@@ -39,7 +39,7 @@ type outbox struct {
 	}
 }
 
-// newOutbox needs the names of all consumers: records would be trimmed before an unknown one had read them.
+// newOutbox needs the names of all consumers, because trim does not wait for an unknown consumer.
 func newOutbox(st *aof.Stream, consumers ...string) *outbox {
 	o := &outbox{stream: st}
 	o.mu.saved = map[string]aof.Seq{}
@@ -49,7 +49,7 @@ func newOutbox(st *aof.Stream, consumers ...string) *outbox {
 	return o
 }
 
-// place makes a change and its message durable, both or none.
+// place appends a change and its message atomically.
 func (o *outbox) place(ctx context.Context, what order, m message) (aof.Seq, error) {
 	change, err := json.Marshal(outboxRecord{Order: &what})
 	if err != nil {
@@ -79,28 +79,28 @@ func (o *outbox) reached(name string, seq aof.Seq) {
 	o.mu.saved[name] = seq
 }
 
-// keeper stores a consumer's state: load returns nil if nothing was saved, and save replaces the state as a whole or not at all.
+// keeper stores the state of a consumer. load returns nil if nothing was saved, and save replaces the state atomically.
 type keeper interface {
 	load() ([]byte, error)
 	save(state []byte) error
 }
 
-// consumer derives something from the records, and saves the cursor together with it.
+// consumer derives data from the records, and saves its cursor together with that data.
 type consumer struct {
 	name  string
 	keep  keeper
 	apply func(derived map[string]int, rec aof.Record) error
 }
 
-// consumerState is saved as a whole, so that the cursor always matches the derived data.
+// consumerState is saved atomically, so that the cursor always matches the derived data.
 type consumerState struct {
 	Cursor  aof.Cursor // right after the last record in Derived
 	Derived map[string]int
 }
 
-// run continues from the saved state and follows the stream until ctx ends. After an error, the last saved state is
-// unchanged. ErrDiverged: the stream is not the one that the state was derived from. ErrTrimmed: records were trimmed before
-// this consumer had seen them, so start with a copy of another consumer's state.
+// run resumes from the saved state and processes records until ctx ends. An error leaves the last saved state
+// unchanged. ErrDiverged means that the state was derived from a different history of the stream. ErrTrimmed means that
+// unread records were trimmed; start again from a copy of the state of another consumer.
 func (c *consumer) run(ctx context.Context, o *outbox) error {
 	state := consumerState{Derived: map[string]int{}}
 	saved, err := c.keep.load()
@@ -114,7 +114,7 @@ func (c *consumer) run(ctx context.Context, o *outbox) error {
 	}
 	begin := aof.ReaderOptions{FromCursor: state.Cursor}
 	if state.Cursor == (aof.Cursor{}) { // nothing was saved
-		begin = aof.ReaderOptions{From: 1} // ErrTrimmed if the first records are gone, where the zero Cursor would pass over them
+		begin = aof.ReaderOptions{From: 1} // unlike the zero Cursor, this reports trimmed records
 	}
 	r, err := o.stream.Reader(begin)
 	if err != nil {
@@ -132,13 +132,13 @@ func (c *consumer) run(ctx context.Context, o *outbox) error {
 			continue
 		case !errors.As(err, &block):
 			return err
-		case state.Cursor != r.Cursor(): // nothing to read right now: a good time to save
+		case state.Cursor != r.Cursor(): // no record is ready, so this is a good time to save
 			state.Cursor = r.Cursor()
 			if err := c.saveState(&state, o); err != nil {
 				return err
 			}
 		case block.Kind == aof.BlockTail:
-			o.reached(c.name, state.Cursor.Seq) // saved before the last restart, and confirmed by now
+			o.reached(c.name, state.Cursor.Seq) // the cursor from before the restart has now been validated
 		}
 		select {
 		case <-block.Ready():
@@ -189,7 +189,7 @@ func (f stateFile) save(state []byte) error {
 	return errors.Join(dir.Sync(), dir.Close()) // makes the new name durable; Windows has no such call
 }
 
-// addAmounts derives how much each customer has ordered.
+// addAmounts totals the orders of each customer.
 func addAmounts(sums map[string]int, rec aof.Record) error {
 	var r outboxRecord
 	if err := json.Unmarshal(rec.Data, &r); err != nil || r.Order == nil {
@@ -199,8 +199,9 @@ func addAmounts(sums map[string]int, rec aof.Record) error {
 	return nil
 }
 
-// A transactional outbox: a change and its message are one batch, consumers save their cursor together with what they
-// derive, and the stream is trimmed up to the slowest consumer.
+// This example is a transactional outbox. A change and its message form one batch, each consumer saves its cursor
+// together with its results, and the stream is trimmed up to the slowest consumer. Messages are delivered at least
+// once: a consumer that crashes between sending and saving sends them again.
 func Example_outbox() {
 	dir, err := os.MkdirTemp("", "aof-example-")
 	if err != nil {

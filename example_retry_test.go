@@ -17,16 +17,16 @@ import (
 // attemptWait limits each attempt to append.
 const attemptWait = time.Second
 
-// appendOnce tries to append a record until it is durable. However many attempts that takes, the stream gets one record.
+// appendOnce retries an append until the record is durable, without ever appending it twice.
 func appendOnce(ctx context.Context, st *aof.Stream, record []byte) (aof.Seq, error) {
 	for pause := time.Millisecond; ; pause = min(2*pause, time.Second) {
 		attempt, done := context.WithTimeout(ctx, attemptWait)
 		seq, err := st.Append(attempt, record)
 		done()
 		switch {
-		case errors.Is(err, aof.ErrUnsettled): // accepted: another attempt would append it twice
+		case errors.Is(err, aof.ErrUnsettled): // accepted: a retry would create a duplicate
 			return seq, st.WaitDurable(ctx, seq)
-		case !aof.Retryable(err), errors.Is(err, aof.ErrClosed): // done, or it will never be
+		case !aof.Retryable(err), errors.Is(err, aof.ErrClosed): // success, or a permanent failure
 			return seq, err
 		}
 		select {
@@ -37,8 +37,8 @@ func appendOnce(ctx context.Context, st *aof.Stream, record []byte) (aof.Seq, er
 	}
 }
 
-// A loop that repeats what failed asks Retryable, and not for the error of its own time limit: that is also found in an
-// append that was accepted.
+// A retry loop must test errors with Retryable. Testing for context.DeadlineExceeded is not enough, because an append
+// that was accepted and then timed out matches that error too.
 func ExampleRetryable() {
 	_, orders, done := exampleStore()
 	defer done()

@@ -16,24 +16,24 @@ import (
 )
 
 const (
-	roomWait = 2 * time.Second  // how long a request waits for room
+	roomWait = 2 * time.Second  // how long a request waits under backpressure
 	tailWait = 20 * time.Second // how long a request waits for the next record
 )
 
 var (
-	errBusy    = errors.New("no room for the records yet; nothing was appended")
+	errBusy    = errors.New("no space for the records yet; nothing was appended")
 	errNothing = errors.New("no further record yet")
 )
 
-// reply is what a service answers: the HTTP status and the gRPC code. Whether the client may send the same request again later
-// says aof.Retryable.
+// reply is the HTTP status and the gRPC code of a response. aof.Retryable reports whether the client may repeat the
+// request.
 type reply struct {
 	HTTP int
 	GRPC string
 }
 
-// replies has the answer to each error; the first match counts. ErrUnsettled comes first, because such an error also matches
-// what ended the wait.
+// replies maps errors to responses; the first match applies. ErrUnsettled comes first, because it also matches the
+// error that ended the wait.
 var replies = []struct {
 	err error
 	reply
@@ -63,7 +63,7 @@ var replies = []struct {
 	{context.Canceled, reply{http.StatusServiceUnavailable, "CANCELLED"}},
 }
 
-// replyTo returns the answer to an error of this package.
+// replyTo returns the response for an error from package aof.
 func replyTo(err error) reply {
 	for _, r := range replies {
 		if errors.Is(err, r.err) {
@@ -85,8 +85,8 @@ func refuse(w http.ResponseWriter, err error) {
 	http.Error(w, err.Error(), r.HTTP)
 }
 
-// post appends the body as one record. It waits a short time for room, and then until the record is durable, for as long as
-// the client stays.
+// post appends the body as one record. It waits briefly for the store to accept the record, and then waits for the
+// fsync as long as the client stays connected.
 func post(st *aof.Stream, maxRecord int64) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, maxRecord))
@@ -113,8 +113,8 @@ func post(st *aof.Stream, maxRecord int64) http.HandlerFunc {
 	}
 }
 
-// get returns the record after a cursor, with the cursor after that record in a header. It waits for the next record, but
-// not for ever: proxies would not either.
+// get returns the record after a cursor, and puts the next cursor in a header. It limits the wait for a new record,
+// because proxies time out idle requests.
 func get(st *aof.Stream) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		var o aof.ReaderOptions
@@ -139,12 +139,12 @@ func get(st *aof.Stream) http.HandlerFunc {
 			return
 		}
 		w.Header().Set("Aof-Cursor", r.Cursor().String())
-		_, _ = w.Write(rec.Data) // a client that has gone can ask for this record again
+		_, _ = w.Write(rec.Data) // a disconnected client can request this record again
 	}
 }
 
-// A service over HTTP: each error has its status, waits for room are limited, and clients are never asked to repeat a
-// request that was accepted.
+// This example is an HTTP service on top of a store. It maps each error to a status, limits the wait under
+// backpressure, and never invites a client to repeat an append that was accepted.
 func Example_service() {
 	dir, err := os.MkdirTemp("", "aof-example-")
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/aof2/aof"
 )
 
-// exampleDir is a temporary directory.
+// exampleDir creates a temporary directory.
 func exampleDir() (dir string, remove func()) {
 	dir, err := os.MkdirTemp("", "aof-example-")
 	if err != nil {
@@ -19,7 +19,7 @@ func exampleDir() (dir string, remove func()) {
 	return dir, func() { _ = os.RemoveAll(dir) }
 }
 
-// exampleStore is an open store with one stream.
+// exampleStore opens a temporary store with one stream.
 func exampleStore() (store *aof.Store, orders *aof.Stream, done func()) {
 	dir, remove := exampleDir()
 	store, err := aof.Open(context.Background(), dir, &aof.Options{HotFileSize: 1 << 20})
@@ -38,6 +38,7 @@ func exampleStore() (store *aof.Store, orders *aof.Stream, done func()) {
 	}
 }
 
+// This example opens a store, appends two records to a stream, and reads them back.
 func Example() {
 	dir, remove := exampleDir()
 	defer remove()
@@ -58,17 +59,13 @@ func Example() {
 		}
 		fmt.Println("appended", seq)
 	}
-	r, err := orders.Reader(aof.ReaderOptions{ToNewest: true})
-	if err != nil {
-		log.Fatal(err)
-	}
-	for rec, err := range r.All(ctx) {
+	for rec, err := range orders.Read(ctx, aof.ReaderOptions{ToNewest: true}) {
 		if err != nil {
 			log.Fatal(err)
 		}
 		fmt.Printf("read %d: %s\n", rec.Seq, rec.Data)
 	}
-	if err := errors.Join(r.Close(), store.Close()); err != nil {
+	if err := store.Close(); err != nil {
 		log.Fatal(err)
 	}
 	// Output:
@@ -78,8 +75,8 @@ func Example() {
 	// read 2: second
 }
 
-// TryAppend never waits for the disk. If it cannot proceed, it says why, and when
-// it is worth trying again.
+// TryAppend never waits for the disk. If it cannot proceed, its error provides a channel that is closed when another
+// attempt may succeed.
 func ExampleStream_TryAppend() {
 	_, orders, done := exampleStore()
 	defer done()
@@ -90,7 +87,7 @@ func ExampleStream_TryAppend() {
 		seq, err = orders.TryAppend([]byte("an order"))
 		var block *aof.WouldBlockError
 		if errors.As(err, &block) {
-			<-block.Ready() // or do something else meanwhile
+			<-block.Ready() // or do other work in the meantime
 			continue
 		}
 		if err != nil {
@@ -105,8 +102,8 @@ func ExampleStream_TryAppend() {
 	// Output: durable: 1
 }
 
-// After a crash, a batch is there as a whole or not at all. AckAccepted does not
-// wait for the disk.
+// A batch is atomic: a crash preserves all of its records or none. With AckAccepted, the call returns before the fsync,
+// and WaitDurable waits for it separately.
 func ExampleStream_AppendBatch() {
 	_, orders, done := exampleStore()
 	defer done()
@@ -126,7 +123,7 @@ func ExampleStream_AppendBatch() {
 	// Output: {First:1 Durable:2 Next:3}
 }
 
-// A reader without an end follows the stream: Next waits for the next record.
+// A reader without an end is a live reader: Next waits for the next record.
 func ExampleReader_Next() {
 	_, orders, done := exampleStore()
 	defer done()
@@ -197,7 +194,7 @@ func ExampleInspect() {
 	// damage: 0
 }
 
-// Trimming removes the oldest records; the others keep their seqs.
+// Trimming removes the oldest records. The remaining records keep their sequence numbers.
 func ExampleStream_TrimBefore() {
 	_, orders, done := exampleStore()
 	defer done()

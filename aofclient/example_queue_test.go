@@ -16,22 +16,22 @@ import (
 const (
 	mostTries = 3
 	claimTime = time.Minute // longer than it takes to prepare a job
-	stepTime  = time.Minute // shorter than whoever ends the program waits before killing it
+	stepTime  = time.Minute // shorter than the stop timeout of the supervisor
 )
 
-// event is a record of the stream: an order, or what became of it.
+// event is a record of the stream: an order, or a change in its status.
 type event struct {
 	Kind string        // order, claim, failed, printing, done
-	Job  string        // an id that whoever orders has made
+	Job  string        // an ID chosen by the producer
 	By   string        `json:",omitempty"` // the worker
-	Rest time.Duration `json:",omitempty"` // for so long, nobody else claims the job
+	Rest time.Duration `json:",omitempty"` // how long other workers must leave the job alone
 }
 
-// job is what the records say about a job.
+// job is the state of a job, derived from its records.
 type job struct {
-	event // the last one
+	event // the latest event
 	tries int
-	until time.Time // when Rest is over, by the clock of the server
+	until time.Time // when Rest expires, by the server's clock
 }
 
 // isOpen reports whether the job can be claimed, at once or later.
@@ -39,20 +39,20 @@ func (j *job) isOpen() bool {
 	return j.Kind == "order" || (j.Kind == "claim" || j.Kind == "failed") && j.tries < mostTries
 }
 
-// worker prints jobs, beside any number of others on the same stream.
+// worker prints jobs. Any number of workers can share a stream.
 type worker struct {
 	stream  *aofclient.Stream
 	reader  *aofclient.Reader
-	id      string  // no other worker has it, so no two append the same record: SoleWriter needs that
-	next    aof.Seq // behind the last record that was read
-	end     aof.Seq // records up to here are there, and are read before anything is decided
+	id      string  // unique, so that no two workers append identical records, as SoleWriter requires
+	next    aof.Seq // the next record to read
+	end     aof.Seq // records before this one exist, and must be read before the next decision
 	jobs    map[string]*job
-	line    []*job // the same, in the order in which they came
+	line    []*job // the same jobs, in order of arrival
 	prepare func(ctx context.Context, job string) error
 	print   func(ctx context.Context, job string) error // cannot be undone
 }
 
-// work prints jobs until ctx ends. The job that is being printed then is finished.
+// work prints jobs until ctx ends. It finishes the job that it is printing at that time.
 func work(ctx context.Context, stream *aofclient.Stream, prepare, printOut func(context.Context, string) error) error {
 	reader, err := stream.Reader(ctx, aof.ReaderOptions{})
 	if err != nil {
@@ -77,8 +77,9 @@ func work(ctx context.Context, stream *aofclient.Stream, prepare, printOut func(
 	return ctx.Err()
 }
 
-// step appends the event that choose makes of all records so far, and returns it. If somebody was faster, choose decides again; nil is nothing
-// to do. A step that has begun outlives ctx, so that no signal leaves its record in doubt.
+// step appends and returns the event that choose derives from the records so far. If another worker appends first, step
+// calls choose again. A nil event means that there is nothing to do. A step outlives ctx, so that a shutdown signal
+// does not leave the outcome of its append unknown.
 func (w *worker) step(ctx context.Context, choose func() *event) (*event, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTime)
 	defer cancel()
@@ -110,7 +111,7 @@ func (w *worker) step(ctx context.Context, choose func() *event) (*event, error)
 	}
 }
 
-// claim chooses the oldest job that nobody is at.
+// claim chooses the oldest available job.
 func (w *worker) claim() *event {
 	for _, j := range w.line {
 		if j.isOpen() && !time.Now().Before(j.until) {
@@ -122,7 +123,7 @@ func (w *worker) claim() *event {
 
 // do carries out a job that this worker has claimed.
 func (w *worker) do(ctx context.Context, id string) error {
-	// after appends an event if the last one is of this kind, and of this worker.
+	// after appends an event, provided that the latest event of the job has this kind and is from this worker.
 	after := func(last string, e event) (*event, error) {
 		e.Job, e.By = id, w.id
 		return w.step(ctx, func() *event {
@@ -137,16 +138,17 @@ func (w *worker) do(ctx context.Context, id string) error {
 		return err
 	}
 	if e, err := after("claim", event{Kind: "printing"}); e == nil {
-		return err // or nil: the claim has run out, and the job is somebody else's
+		return err // nil if the claim has expired and another worker has the job
 	}
 	if err := w.print(context.WithoutCancel(ctx), id); err != nil {
-		return fmt.Errorf("job %s may be printed or not: %w", id, err) // and the printer may be broken, so take no other job
+		// The printer may be broken, so this worker takes no further jobs.
+		return fmt.Errorf("job %s may be printed or not: %w", id, err)
 	}
 	_, err := after("printing", event{Kind: "done"})
 	return err
 }
 
-// wait returns when there is another record, or a job can be claimed again.
+// wait returns when a new record arrives or a claim expires.
 func (w *worker) wait(ctx context.Context) error {
 	until := time.Now().Add(time.Hour)
 	for _, j := range w.line {
@@ -163,7 +165,7 @@ func (w *worker) wait(ctx context.Context) error {
 	return err
 }
 
-// read takes in the next record.
+// read applies the next record to the state of its job.
 func (w *worker) read(ctx context.Context) error {
 	rec, err := w.reader.Next(ctx)
 	if err != nil {
@@ -172,14 +174,14 @@ func (w *worker) read(ctx context.Context) error {
 	w.next = rec.Seq + 1
 	var e event
 	if json.Unmarshal(rec.Data, &e) != nil {
-		return nil // no worker wrote this
+		return nil // not an event of this queue
 	}
 	j := w.jobs[e.Job]
 	switch {
 	case j == nil && e.Kind == "order":
 		j = &job{}
 		w.jobs[e.Job], w.line = j, append(w.line, j)
-	case j == nil, e.Kind == "order": // it was trimmed, or ordered twice
+	case j == nil, e.Kind == "order": // the order was trimmed, or is a duplicate
 		return nil
 	case e.Kind == "claim":
 		j.tries++
@@ -188,11 +190,13 @@ func (w *worker) read(ctx context.Context) error {
 	return nil
 }
 
-// Workers share the jobs of one stream. Each is printed once, or left for a person if nobody can know whether it was.
+// Workers share the jobs in one stream. Each job is printed once, or is left for an operator if its outcome is unknown.
+// With a failover pair, add Ack: aof.AckBucket to the append in step; otherwise a failover can roll back the record
+// that prevents a second print.
 func Example_queue() {
 	address, end := server()
 	defer end()
-	ctx, stop := context.WithCancel(context.Background()) // as signal.NotifyContext
+	ctx, stop := context.WithCancel(context.Background()) // stands in for signal.NotifyContext
 	client, err := aofclient.New(address, &aofclient.Options{SoleWriter: true})
 	if err != nil {
 		log.Fatal(err)
@@ -208,7 +212,7 @@ func Example_queue() {
 	prepare := func(context.Context, string) error { return nil }
 	err = work(ctx, photos, prepare, func(_ context.Context, job string) error {
 		if job == "dog" {
-			stop() // a signal comes while it prints
+			stop() // a signal arrives during printing
 		}
 		return nil
 	})

@@ -7,19 +7,24 @@ import (
 	"log"
 	"net/http/httptest"
 	"os"
+	"time"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofclient"
 	"github.com/aof2/aof/aofhttp"
+	"github.com/aof2/aof/object/objecttest"
 )
 
-// server is `aof serve` for the examples: a store in a temporary directory, and its address.
-func server() (address string, end func()) {
+// server stands in for `aof serve`: it serves a temporary store, and returns its address.
+func server() (address string, end func()) { return serverWith(nil) }
+
+// serverWith is like server, and opens the store with the given options.
+func serverWith(o *aof.Options) (address string, end func()) {
 	dir, err := os.MkdirTemp("", "example")
 	if err != nil {
 		log.Fatal(err)
 	}
-	store, err := aof.Open(context.Background(), dir, nil)
+	store, err := aof.Open(context.Background(), dir, o)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -37,6 +42,7 @@ func server() (address string, end func()) {
 	}
 }
 
+// This example connects to a server, appends two records, and reads them back.
 func ExampleClient() {
 	address, end := server()
 	defer end()
@@ -54,7 +60,7 @@ func ExampleClient() {
 	if _, err := orders.Append(ctx, []byte("first"), []byte("second")); err != nil { // durable when it returns
 		log.Fatal(err)
 	}
-	for rec, err := range orders.Read(ctx, aof.ReaderOptions{ToNewest: true}) { // without ToNewest, it would wait for new records
+	for rec, err := range orders.Read(ctx, aof.ReaderOptions{ToNewest: true}) {
 		if err != nil {
 			log.Fatal(err)
 		}
@@ -65,7 +71,7 @@ func ExampleClient() {
 	// 2 second
 }
 
-// Whatever was derived from the records is saved with the cursor behind them. After a restart, the program goes on exactly there.
+// A consumer saves its cursor together with its results, and resumes from that cursor after a restart.
 func ExampleReader() {
 	address, end := server()
 	defer end()
@@ -84,7 +90,7 @@ func ExampleReader() {
 	}
 
 	var saved string
-	for range 3 { // lives of a program
+	for range 3 { // three runs of the program
 		from := aof.ReaderOptions{From: 1}
 		if saved != "" {
 			if from.FromCursor, err = aof.ParseCursor(saved); err != nil {
@@ -110,7 +116,8 @@ func ExampleReader() {
 	// 3 third
 }
 
-// A program follows the orders of all customers, each of whom has a stream. It saves the position with what it makes of the orders, and goes on there.
+// A consumer reads the orders of all customers, each of which has a stream. It saves its position together with its
+// results, and resumes from that position.
 func ExampleClient_Read() {
 	ctx := context.Background()
 	address, end := server()
@@ -133,7 +140,7 @@ func ExampleClient_Read() {
 	order("ben", "a pen")
 
 	var saved aof.Position // as text in a file, or in a database
-	for range 2 {          // the program, and the same started again
+	for range 2 {          // two runs of the program
 		for rec, err := range client.Read(ctx, aof.StoreReaderOptions{Prefix: "orders/", After: saved}) {
 			if err != nil {
 				log.Fatal(err)
@@ -149,4 +156,73 @@ func ExampleClient_Read() {
 	// orders/anna: a book
 	// orders/ben: a pen
 	// orders/carla: a lamp
+}
+
+// With SoleWriter and AckBucket, a successful append is stored exactly once and survives a failover.
+func ExampleStream_AppendBatch() {
+	addresses, end := serverWith(&aof.Options{Cold: objecttest.NewMemory()}) // for a pair: "URL,URL"
+	defer end()
+	ctx := context.Background()
+
+	client, err := aofclient.New(addresses, &aofclient.Options{Token: os.Getenv("AOF_TOKEN"), SoleWriter: true})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+	payments, err := client.OpenStream(ctx, "payments", nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	appendCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+	defer cancel()
+	seq, err := payments.AppendBatch(appendCtx, &aof.Batch{
+		Records: []aof.Entry{{Data: []byte(`{"id":"p-17","cents":1250}`)}},
+		Ack:     aof.AckBucket,
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("in the bucket:", seq)
+	// Output: in the bucket: 1
+}
+
+// A till records sales in a local store and forwards them to a server, where a consumer reads the sales of all tills.
+func ExampleClient_Send() {
+	must := func(err error) {
+		if err != nil {
+			log.Fatal(err)
+		}
+	}
+	address, end := server()
+	defer end()
+	ctx := context.Background()
+	dir, err := os.MkdirTemp("", "example")
+	must(err)
+	defer func() { _ = os.RemoveAll(dir) }()
+	store, err := aof.Open(ctx, dir, nil)
+	must(err)
+	defer store.Close()
+	sales, err := store.OpenStream(ctx, "sales", nil)
+	must(err)
+	_, err = sales.Append(ctx, []byte("a lamp"))
+	must(err)
+
+	client, err := aofclient.New(address, nil)
+	must(err)
+	defer client.Close()
+	_, err = client.Send(ctx, store, &aofclient.SendOptions{
+		Prefix:   "till-7/",
+		Name:     "till-7",
+		ToNewest: true, // omit this to keep sending until ctx ends
+	})
+	must(err)
+
+	for rec, err := range client.Read(ctx, aof.StoreReaderOptions{Prefix: "till-", ToNewest: true}) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Printf("%s: %s\n", rec.Stream, rec.Data)
+	}
+	// Output: till-7/sales: a lamp
 }

@@ -11,31 +11,31 @@ import (
 	"github.com/aof2/aof/aofcmd"
 )
 
-// work is what a program does with its store while the command works beside it.
+// work uses a store and accepts aof commands at the same time.
 func work(ctx context.Context, dir string) (err error) {
 	store, err := aof.Open(ctx, dir, nil)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	verbs, err := aofcmd.ServeLocal(store, dir)
+	commands, err := aofcmd.ServeLocal(store, dir)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, verbs.Close()) }() // before the store is closed
+	defer func() { err = errors.Join(err, commands.Close()) }() // runs before the store is closed
 
 	orders, err := store.OpenStream(ctx, "orders", nil)
 	if err != nil {
 		return err
 	}
 	_, err = orders.Append(ctx, []byte("first"), []byte("second"))
-	if err == nil { // what somebody types in a shell meanwhile
+	if err == nil { // an operator runs this command in a shell
 		aofcmd.Run([]string{"retention", "set", "orders", "--max-age", "30d", "--dir", dir}, os.Stdin, os.Stdout, os.Stderr)
 	}
 	return err
 }
 
-// A verb that changes the store works while a program has it open.
+// ServeLocal lets aof commands change a store while your program has it open.
 func ExampleServeLocal() {
 	dir, err := os.MkdirTemp("", "aof-example-")
 	if err != nil {

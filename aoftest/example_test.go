@@ -23,7 +23,7 @@ func (e *exampleTB) Cleanup(f func())             { e.cleanups = append(e.cleanu
 func (e *exampleTB) Errorf(f string, args ...any) { fmt.Printf(f+"\n", args...) }
 func (e *exampleTB) Fatalf(f string, args ...any) { panic(fmt.Sprintf(f, args...)) }
 
-// end is what the testing package does when a test has ended.
+// end runs the cleanup functions, as the testing package does after a test.
 func (e *exampleTB) end() {
 	for i := len(e.cleanups) - 1; i >= 0; i-- {
 		e.cleanups[i]()
@@ -31,9 +31,9 @@ func (e *exampleTB) end() {
 	e.cleanups = nil
 }
 
-// A store in memory: verified, closed and checked for leaks when the test ends.
+// Memory returns an in-memory store that is verified, closed and checked for leaks when the test ends.
 func ExampleMemory() {
-	defer t.end() // a test needs no such line
+	defer t.end() // not needed in a real test
 	ctx := context.Background()
 
 	store := aoftest.Memory(t, nil)
@@ -46,7 +46,7 @@ func ExampleMemory() {
 	// Output: 1 <nil>
 }
 
-// What a program sees after the power went at the worst moment.
+// Crash shows what a program finds after a power loss at the worst moment.
 func ExampleDisk_Crash() {
 	defer t.end()
 	ctx := context.Background()
@@ -68,7 +68,7 @@ func ExampleDisk_Crash() {
 	// Output: 1
 }
 
-// What is left when the disk is lost, and only the bucket is there.
+// Restore simulates a lost disk: only the contents of the bucket remain.
 func ExampleDisk_Restore() {
 	defer t.end()
 	ctx := context.Background()
@@ -102,7 +102,7 @@ func ExampleDisk_Restore() {
 	// two <nil>
 }
 
-// How a program behaves while a sync takes long.
+// HoldSyncs tests how a program behaves during a slow fsync.
 func ExampleDisk_HoldSyncs() {
 	defer t.end()
 	ctx := context.Background()
@@ -126,7 +126,7 @@ func ExampleDisk_HoldSyncs() {
 	// <nil> 1
 }
 
-// How a program behaves on a full disk, and when there is room again.
+// SetFree tests how a program behaves when the disk fills up, and when space is freed again.
 func ExampleDisk_SetFree() {
 	defer t.end()
 	ctx := context.Background()

@@ -13,8 +13,8 @@ import (
 	"github.com/aof2/aof/object/location"
 )
 
-// withStore opens a store with its bucket, calls use, and closes both. The bucket is a URL: file:///some/directory to try it
-// out, and later s3://bucket/prefix?region=eu-central-1, with credentials from the environment.
+// withStore opens a store with a bucket, calls use, and closes both. The URL is file:///some/directory for a trial, or
+// s3://bucket/prefix?region=eu-central-1 with credentials from the environment.
 func withStore(ctx context.Context, dir, url string, use func(*aof.Store) error) (err error) {
 	bucket, err := location.Open(ctx, url)
 	if err != nil {
@@ -25,7 +25,7 @@ func withStore(ctx context.Context, dir, url string, use func(*aof.Store) error)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, store.Close()) }() // before the bucket, which the store does not close
+	defer func() { err = errors.Join(err, store.Close()) }() // runs before the bucket is closed
 	return use(store)
 }
 
@@ -41,13 +41,13 @@ func restore(ctx context.Context, dir, url string) (err error) {
 		return err
 	}
 	for _, st := range restored.Streams {
-		fmt.Printf("%s is back up to record %d\n", st.Name, st.Last)
+		fmt.Printf("%s was restored up to record %d\n", st.Name, st.Last)
 	}
 	return nil
 }
 
-// appendOrders returns when both records are in the bucket. Without Upload they would get there too, but only after their
-// journal file is full.
+// appendOrders returns when both records are in the bucket. Without Upload, the store would upload them in the
+// background about a second later.
 func appendOrders(store *aof.Store) error {
 	ctx := context.Background()
 	orders, err := store.CreateStream(ctx, "orders", nil)
@@ -80,7 +80,7 @@ func printOrders(store *aof.Store) error {
 	return nil
 }
 
-// A store with a bucket: what was uploaded outlives the disk.
+// This example uploads records to a bucket, loses the local directory, and restores the store from the bucket.
 func Example() {
 	parent, err := os.MkdirTemp("", "aof-example-")
 	if err != nil {
@@ -103,7 +103,7 @@ func Example() {
 		log.Fatal(err)
 	}
 	// Output:
-	// orders is back up to record 2
+	// orders was restored up to record 2
 	// 1 first
 	// 2 second
 }

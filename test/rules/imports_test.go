@@ -29,6 +29,7 @@ var importTable = map[string]row{
 
 	"examples/bank":   {code: []string{"."}, tests: []string{"aoftest"}},
 	"examples/course": {code: []string{"."}, tests: []string{"aoftest"}},
+	"examples/resume": {code: []string{"."}},
 
 	// The parts of the command.
 	"internal/follow": {code: []string{
