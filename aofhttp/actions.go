@@ -42,7 +42,7 @@ const progressEvery = time.Second
 // status like any other request. Behind that, the last line has the report or the problem.
 func (c *call) perform(w *work) error {
 	if c.h.Draining() {
-		return problem("closing", "the server is being stopped")
+		return problem("closing", "the server is shutting down")
 	}
 	ctx, cancel := context.WithCancel(c.ctx())
 	defer cancel()
@@ -65,7 +65,7 @@ func (c *call) perform(w *work) error {
 				case refused != nil:
 					err = refused
 				case drained == nil:
-					err = problem("closing", "the server is being stopped. What was done so far stays done")
+					err = problem("closing", "the server is shutting down; work already completed is not undone")
 				}
 			}
 			return c.conclude(report, err)
@@ -194,7 +194,7 @@ func (c *call) verify() error {
 	}
 	if since := ask.IntactSince; since != nil {
 		if len(ask.Streams) > 0 || since.After(time.Now()) {
-			return problem("invalid", "intact_since is when somebody began to read everything, and not some streams")
+			return problem("invalid", "intact_since applies to a verification of the whole store, not of selected streams")
 		}
 		c.h.store.NoteIntact(*since, ask.Bucket)
 		c.h.watch.intact(*since)
@@ -251,7 +251,7 @@ func (c *call) expire() error {
 		return err
 	}
 	if ask.DryRun && ask.Confirmed {
-		return problem("invalid", "dry_run trims nothing, and confirmed is there to trim")
+		return problem("invalid", "dry_run and confirmed cannot be used together")
 	}
 	return c.perform(&work{do: func(ctx context.Context) (any, error) {
 		var plan aof.RetentionPlan
@@ -280,7 +280,7 @@ func (c *call) spanOf() (st *aof.Stream, r span, err error) {
 		return nil, r, err
 	}
 	if r.To != 0 && r.To < r.From {
-		return nil, r, problem("invalid", "to is %d, before from, which is %d", r.To, r.From)
+		return nil, r, problem("invalid", "to (%d) must not be less than from (%d)", r.To, r.From)
 	}
 	st, err = c.stream()
 	return st, r, err

@@ -159,7 +159,7 @@ func (c *call) full(err error) error {
 	return err
 }
 
-var errNoRoom = errors.New("there was no room for the records, and nothing was appended")
+var errNoRoom = errors.New("there was no space for the records, and nothing was appended")
 
 // repeated returns nil for a conditional append that has been there before: it has if the stream holds exactly these
 // records from the expected one on.
@@ -241,7 +241,8 @@ type appendAsk struct {
 
 func (c *call) askAppend() (ask appendAsk, err error) {
 	if c.r.Header.Get("Idempotency-Key") != "" {
-		return ask, problem("invalid", "the server cannot keep an Idempotency-Key. A single writer can send records again without doubling them: with ?expect_next=SEQ&repeat=true")
+		return ask, problem("invalid", "Idempotency-Key is not supported. "+
+			"A single writer can retry without creating duplicates by using ?expect_next=SEQ&repeat=true")
 	}
 	if ask.cut, err = c.cutter(); err != nil || len(c.query) == 0 {
 		return ask, err
@@ -263,7 +264,7 @@ func (c *call) askAppend() (ask appendAsk, err error) {
 	}
 	year, given, err := c.number("year", 1000)
 	if ask.year = int(year); err != nil || given && (!ask.timed || year > 9999) {
-		return ask, cmp.Or(err, error(problem("invalid", "year needs event_time=true, and has four digits")))
+		return ask, cmp.Or(err, error(problem("invalid", "year must have four digits and requires event_time=true")))
 	}
 	expect, given, err := c.number("expect_next", 1)
 	if err != nil {
@@ -271,7 +272,7 @@ func (c *call) askAppend() (ask appendAsk, err error) {
 	}
 	ask.expect = aof.Seq(expect)
 	if ask.repeat && !given {
-		return ask, problem("invalid", "repeat=true needs expect_next: it says which records this may repeat")
+		return ask, problem("invalid", "repeat=true requires expect_next, which identifies the repeated records")
 	}
 	ask.ack, ask.wait, err = askAck(c)
 	return ask, err
@@ -287,10 +288,10 @@ func askAck(c *call) (level aof.Ack, wait time.Duration, err error) {
 		wait, err = askWait(c, uploadWait)
 		return aof.AckBucket, wait, cmp.Or(err, c.h.checkAckBucket())
 	default:
-		return 0, 0, problem("invalid", "ack is durable, accepted or bucket, not %.40q", ack)
+		return 0, 0, problem("invalid", "ack must be durable, accepted or bucket, not %.40q", ack)
 	}
 	if c.query.Has("wait") {
-		return 0, 0, problem("invalid", "wait says how long to wait for the bucket, and goes only with ack=bucket")
+		return 0, 0, problem("invalid", "wait sets how long to wait for the bucket, and requires ack=bucket")
 	}
 	return level, 0, nil
 }

@@ -90,16 +90,16 @@ func (c *call) fill(b *buffer, from io.Reader, limit int64) error {
 }
 
 func (c *call) tooLong() error {
-	return limited(c.h.o.MaxBody, "a request has at most %d bytes, after decompression: send the records in several", c.h.o.MaxBody)
+	return limited(c.h.o.MaxBody, "the body exceeds %d bytes after decompression: split the request", c.h.o.MaxBody)
 }
 
 // cutOff says what ended a body before its end.
 func (c *call) cutOff(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return problem("slow", "nothing came for %s in the middle of the body; nothing was appended", quiet)
+		return problem("slow", "the request body stalled for %s; nothing was appended", quiet)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return problem("invalid", "the body ends before its end; nothing was appended")
+		return problem("invalid", "the body is truncated; nothing was appended")
 	}
 	return problem("invalid", "the body cannot be read, and nothing was appended: %v", err)
 }
@@ -135,6 +135,6 @@ func (c *call) decoded() (from io.Reader, done func(), err error) {
 		return z, func() { z.Close(); c.bodies.give(zstdWindow) }, nil
 	default:
 		c.w.Header().Set("Accept-Encoding", "gzip, zstd")
-		return nil, nil, problem("media-type", "the body is compressed as %.40q: send it as gzip or zstd, or as it is", coding)
+		return nil, nil, problem("media-type", "unsupported Content-Encoding %.40q: use gzip, zstd or no compression", coding)
 	}
 }

@@ -90,7 +90,7 @@ func (caller *Caller) may(right Right, stream string) error {
 	}
 	p := forbidden(right, stream)
 	if aof.IsReservedStream(stream) {
-		p.Detail += `; ` + wire.WhyReserved(stream) + `. All other access also needs the right "admin"`
+		p.Detail += `; ` + wire.WhyReserved(stream) + `. All other access also requires the permission "admin"`
 	} else if caller.Hint != nil {
 		p.Detail += caller.Hint(right, stream)
 	}

@@ -73,17 +73,17 @@ func byRate(a, b *described) int {
 func (c *call) listSorted(prefix string, limit int) error {
 	order, known := orders[c.query.Get("sort")]
 	if !known {
-		return problem("invalid", "sort is trouble, rate, size, records, newest or name, not %.40q", c.query.Get("sort"))
+		return problem("invalid", "sort must be trouble, rate, size, records, newest or name, not %.40q", c.query.Get("sort"))
 	}
 	if c.query.Has("after") {
-		return problem("invalid", "a sorted list goes on with skip=NUMBER, not with after")
+		return problem("invalid", "to page through a sorted list, use skip=NUMBER instead of after")
 	}
 	skip, _, err := c.number("skip", 0)
 	if err != nil {
 		return err
 	}
 	if n := c.h.store.Stats().Streams; n > mostSorted {
-		p := problem("too-large", "%d streams are too many to sort; leave out sort, and ask for a prefix", n)
+		p := problem("too-large", "%d streams are too many to sort; omit sort, and filter by prefix", n)
 		p.Limit = mostSorted
 		return p
 	}

@@ -16,37 +16,37 @@ import (
 	"github.com/aof2/aof/internal/memory"
 )
 
-// Command is a command line of aof that runs where the store is open, and not where it was typed. Its input is what the command reads:
-// the files that it names, and stdin, one after the other.
+// Command is an aof command line that runs in the process that has the store open, instead of where it was typed. Its
+// inputs are the files that it names and stdin, in order.
 type Command struct {
 	Args []string // without the name of the program
 	Dir  string   // of the store, as it was typed, or the URL of the server
-	Zone string   // the time zone of the clocks there, such as Europe/Berlin or +01:00; empty is UTC
+	Zone string   // the client's time zone, such as Europe/Berlin or +01:00; empty means UTC
 	// Current makes a machine of a pair confirm that it is current before it runs the command: see
 	// aof.Store.ConfirmCurrent. If it cannot, the command is refused with a Problem that has Retry set.
 	Current bool
 
-	// Caller is who sent the command, and nil for the owner of the store. Whoever runs the command refuses what the caller may not do.
+	// Caller sent the command; nil means the store's owner. The code that runs the command must enforce its permissions.
 	Caller *Caller
-	// Ending is closed when the server is about to end. Commands that would go on for ever end then.
+	// Ending is closed when the server begins to shut down. Commands that would run indefinitely stop then.
 	Ending <-chan struct{}
 
-	// Input returns the next input, and io.EOF behind the last one. An input is read to its end before the next one.
+	// Input returns the next input, or io.EOF after the last. Read each input to its end before requesting the next.
 	Input func() (io.Reader, error)
 	Out   io.Writer
 	Err   io.Writer
-	// News is told now and then how far the command has come. It may be nil where a command is sent.
+	// News receives periodic progress reports. It may be nil on the sending side.
 	News func(text string)
-	// Kept is told how many bytes of the first input have done what they were for, and how far the command has come with that. If it was handed
-	// over, it has ended because the server does, and may be sent once more with the input behind them, and with this Rest.
+	// Kept receives the number of bytes of the first input that are fully processed, and the command's resume state. If
+	// handed is true, a shutdown ended the command; it can be resent with the remaining input and with rest as Rest.
 	Kept func(bytes int64, rest string, handed bool)
-	// Rest says how far the command had come when the server ended that ran it before: what Kept was told.
+	// Rest is the resume state that Kept received when a server shutdown ended the previous attempt.
 	Rest string
 
-	// Hold takes memory for what the command has read and not handed on yet, or gives some back where bytes is negative. Where there is too
-	// little, a command that holds none waits. Another one is refused, and ends then. nil where the server does not count.
+	// Hold reserves memory for buffered input, or releases it if bytes is negative. If memory is short, a command that
+	// holds none waits; any other gets an error and must end. Hold is nil if the server does not limit memory.
 	Hold func(bytes int64) error
-	// Follow takes a place among those who wait for new records, or says that there is none. leave gives it back. nil where there are no places.
+	// Follow reserves a live reader slot, or fails if none is free; leave releases it. It is nil if there is no limit.
 	Follow func() (leave func(), err error)
 
 	sender Caller // for the log, the owner too
@@ -158,7 +158,7 @@ func readFrame(r io.Reader, buffer *[]byte, most uint32) (kind byte, data []byte
 // command runs a command line. What the caller may do is for Options.Command to find out.
 func (c *call) command() error {
 	if c.h.o.Command == nil {
-		return problem("no-route", "the program that has the store open runs no commands")
+		return problem("no-route", "the program that has the store open does not accept commands")
 	}
 	if err := errors.Join(c.sendsAtOnce(), c.bothWays()); err != nil {
 		return err
@@ -222,7 +222,7 @@ func (c *call) runCounted(ctx context.Context, cmd *Command) (code int) {
 	cmd.Hold = func(bytes int64) error { return c.bodies.await(ctx, bytes) }
 	if len(cmd.Args) == 0 || cmd.Args[0] != "append" && cmd.Args[0] != "cat" {
 		if err := c.answers.await(ctx, min(viewBytes, c.h.memory.whole/8)); err != nil {
-			fmt.Fprintf(cmd.Err, "aof: the command ended while it waited for its turn, and nothing has happened: %v\n", context.Cause(ctx))
+			fmt.Fprintf(cmd.Err, "aof: the command ended while still queued, and nothing was changed: %v\n", context.Cause(ctx))
 			return exitUnavailable
 		}
 	}
@@ -267,11 +267,11 @@ type flushing struct {
 // Flush implements http.Flusher.
 func (f flushing) Flush() { _ = f.rc.Flush() }
 
-// ErrInterrupted is the cause of the context of a Command that somebody has interrupted.
+// ErrInterrupted is the cause of a Command's context when the user interrupts the command.
 var ErrInterrupted = errors.New("interrupted")
 
 // errLeft is the cause where nobody waits for the command any more.
-var errLeft = errors.New("whoever sent the command has gone")
+var errLeft = errors.New("the client that sent the command has disconnected")
 
 // inputs are those of a command, as its frames bring them.
 type inputs struct {

@@ -20,8 +20,8 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// RunLocal runs a command where the store in its directory is open, and returns the exit code. An error other than a *LostError says that it could
-// not be asked to: then nothing has happened. If ctx ends, the command is interrupted, and says how far it came.
+// RunLocal runs a command in the process that has the store open, and returns the exit code. After any error but a
+// *LostError, the command did not start. If ctx ends, the command is interrupted and reports its progress.
 func RunLocal(ctx context.Context, cmd *Command) (code int, err error) {
 	transport := &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return conns.DialSocket(ctx, cmd.Dir) },
@@ -31,8 +31,8 @@ func RunLocal(ctx context.Context, cmd *Command) (code int, err error) {
 	return cmd.send(ctx, transport, "http://store", "")
 }
 
-// RunAt is RunLocal for the store that the server at a URL has open, such as https://logs.example:4637, with the secret of a token. Without one,
-// the command is sent as a guest's.
+// RunAt is like RunLocal for the server at a URL, such as https://logs.example:4637. It authenticates with the secret
+// of a token, or as a guest if secret is empty.
 func RunAt(ctx context.Context, server *url.URL, secret string, cmd *Command) (code int, err error) {
 	transport := &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
@@ -156,14 +156,14 @@ func (cmd *Command) begin(ctx context.Context, giveUp func(error), to *io.PipeWr
 	defer res.Body.Close()
 	var p Problem
 	if err := json.NewDecoder(io.LimitReader(res.Body, smallBody)).Decode(&p); err != nil || p.Kind == "" {
-		return nil, fmt.Errorf("%s answers a command with %s %s", r.URL.Host, res.Proto, res.Status)
+		return nil, fmt.Errorf("%s responded to a command with %s %s", r.URL.Host, res.Proto, res.Status)
 	}
 	return nil, &p
 }
 
-// ErrOneWay says that the answer to a command did not begin while the command was being sent. A proxy in between that waits for the end of
-// a request before it passes it on is the usual reason. Nothing has happened.
-var ErrOneWay = errors.New("no answer begins while the command is being sent")
+// ErrOneWay reports that the response did not start while the command was being sent, usually because a proxy buffers
+// requests. The command did not run.
+var ErrOneWay = errors.New("the response did not start while the command was being sent")
 
 // inputs sends what the command reads. The request stays open behind that: it can be interrupted.
 func (f *frames) inputs(cmd *Command) error {
@@ -219,7 +219,7 @@ func (cmd *Command) follow(in io.Reader) (code int, err error) {
 	}
 }
 
-// LostError says that nothing more is heard of a command that has begun: what it was to do may be done.
+// LostError reports that the connection was lost after a command started, so the command may have taken effect.
 type LostError struct {
 	Err  error
 	away bool // on another machine
@@ -230,7 +230,7 @@ func (e *LostError) Error() string {
 	if e.away {
 		who = "the server"
 	}
-	return who + " was lost before the command ended: " + e.Err.Error()
+	return "the connection to " + who + " was lost before the command ended: " + e.Err.Error()
 }
 
 func (e *LostError) Unwrap() error { return e.Err }

@@ -22,8 +22,8 @@ type committed struct {
 // serveCommit appends the parts in the body, all or none.
 func serveCommit(c *call) error {
 	if c.r.Header.Get("Idempotency-Key") != "" {
-		return problem("invalid", "the server cannot keep an Idempotency-Key. A commit with a condition on a stream "+
-			"that it appends to is refused when it is sent again")
+		return problem("invalid", "Idempotency-Key is not supported. To make retries safe, "+
+			"give the commit a condition on a stream that it appends to: a duplicate is then refused")
 	}
 	ack, wait, err := askAck(c)
 	if err != nil {
@@ -97,7 +97,7 @@ func readCommit(c *call) (*aof.Commit, error) {
 	case bad.TooLarge:
 		return nil, limited(int64(bad.Limit), "%s. Nothing was appended", bad.Why)
 	}
-	return nil, problem("invalid", "the body is no commit, and nothing was appended: %s", bad.Why)
+	return nil, problem("invalid", "the body is not a valid commit, and nothing was appended: %s", bad.Why)
 }
 
 // storeTakes is about how much memory the store takes for the attributes of a commit while it accepts that.

@@ -42,12 +42,12 @@ func (t *thrift) take(what string) (more int, now bool) {
 	return more, true
 }
 
-// RequestStats counts the requests of one route that were answered with one status.
+// RequestStats counts the requests to one route that ended with one status.
 type RequestStats struct {
 	Method string
-	Route  string // the pattern, such as /v1/streams/{stream}/records; "none" if there is none at the path
+	Route  string // the pattern, such as /v1/streams/{stream}/records; "none" if no route matched
 	Status int
-	Time   aof.Histogram // from the first byte to the last, in nanoseconds. Requests that follow a stream are counted, and not timed
+	Time   aof.Histogram // from the first byte to the last, in nanoseconds; live reads are counted but not timed
 	Count  uint64
 }
 
@@ -93,7 +93,7 @@ func (cs *counts) make(key counted) *tally {
 	return cs.by[key]
 }
 
-// Requests counts the requests that were answered, by route and status, in no order. No value in it comes from a client.
+// Requests returns the completed requests by route and status, in no particular order. No value comes from a client.
 func (h *Handler) Requests() []RequestStats {
 	h.counts.mu.RLock()
 	defer h.counts.mu.RUnlock()
@@ -112,5 +112,5 @@ func (h *Handler) Requests() []RequestStats {
 	return all
 }
 
-// Live returns how many requests follow a stream or wait for its next record.
+// Live returns the number of live reads and long polls in progress.
 func (h *Handler) Live() int { return h.seats.count() }

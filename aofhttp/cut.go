@@ -38,7 +38,7 @@ const entryBytes = int64(unsafe.Sizeof(aof.Entry{}))
 // add appends a record.
 func (rs *records) add(e aof.Entry) error {
 	if n := len(rs.entries); n == rs.most {
-		return limited(int64(rs.most), "a request has at most %d records: send them in several. Nothing was appended", rs.most)
+		return limited(int64(rs.most), "a request can have at most %d records: split it. Nothing was appended", rs.most)
 	} else if n == cap(rs.entries) {
 		if err := rs.grow(max(n, 16)); err != nil {
 			return err
@@ -61,14 +61,14 @@ func (rs *records) label(with *aof.Entry, maxBatch int64) error {
 	}
 	n := int64(len(rs.entries))
 	if n*each > maxBatch {
-		return limited(maxBatch, "type and headers of %d records take %d bytes, and a batch has at most %d: "+
-			"send them in several. Nothing was appended", n, n*each, maxBatch)
+		return limited(maxBatch, "the types and headers of %d records take %d bytes, but a batch can have at most %d: "+
+			"split the request. Nothing was appended", n, n*each, maxBatch)
 	}
 	for i := range rs.entries {
 		e := &rs.entries[i]
 		if e.Type != "" || len(e.Headers) > 0 {
-			return problem("invalid", "record %d has a type or headers of its own, so leave out the parameters "+
-				"type and header. Nothing was appended", i+1)
+			return problem("invalid", "record %d has its own type or headers, so omit the type and header parameters. "+
+				"Nothing was appended", i+1)
 		}
 		e.Type, e.Headers = with.Type, with.Headers
 	}
@@ -97,7 +97,7 @@ func badRecord(err error, format string, number int) *Problem {
 	if errors.Is(err, aof.ErrTooLarge) {
 		kind = "too-large"
 	}
-	return problem(kind, format+" is not as it should be, and nothing was appended: %v", number, err)
+	return problem(kind, format+" is invalid, and nothing was appended: %v", number, err)
 }
 
 // grow makes room for more records. The entries of very short ones take many times as much as their data, so they count too.
@@ -121,7 +121,8 @@ func (c *call) cutter() (func(*records) error, error) {
 	structured := kind == "application/cloudevents+json" || kind == "application/cloudevents-batch+json"
 	for name := range c.r.Header {
 		if !structured && strings.HasPrefix(name, "Ce-") {
-			return nil, problem("media-type", "the attributes of a CloudEvent stand in headers, which are not stored: send it in structured mode, as application/cloudevents+json")
+			return nil, problem("media-type", "binary-mode CloudEvents are not supported, "+
+				"because HTTP headers are not stored: use structured mode (application/cloudevents+json)")
 		}
 	}
 	switch split := strings.ToLower(c.query.Get("split")); split {
@@ -131,7 +132,7 @@ func (c *call) cutter() (func(*records) error, error) {
 		return cutArray, nil
 	case "":
 	default:
-		return nil, problem("invalid", "split is lines or array, not %.40q", split)
+		return nil, problem("invalid", "split must be lines or array, not %.40q", split)
 	}
 	switch kind {
 	case typeLines, "application/ndjson", "application/jsonl":
@@ -183,7 +184,7 @@ func cutArray(rs *records) error {
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))
 	if open, err := dec.Token(); err != nil || open != json.Delim('[') {
-		return problem("invalid", "the body is no JSON array; nothing was appended")
+		return problem("invalid", "the body is not a JSON array; nothing was appended")
 	}
 	var value json.RawMessage
 	for dec.More() {
@@ -203,15 +204,15 @@ func cutArray(rs *records) error {
 
 func noJSON(err error, number int) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return problem("invalid", "the JSON ends in the middle, at value %d; nothing was appended", number)
+		return problem("invalid", "the JSON is truncated at value %d; nothing was appended", number)
 	}
-	return problem("invalid", "value %d is no JSON, and nothing was appended: %v", number, err)
+	return problem("invalid", "value %d is not valid JSON, and nothing was appended: %v", number, err)
 }
 
 // behindJSON refuses what follows a whole value.
 func behindJSON(dec *json.Decoder) error {
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return problem("invalid", "something follows the JSON; nothing was appended")
+		return problem("invalid", "unexpected data after the JSON; nothing was appended")
 	}
 	return nil
 }
@@ -221,11 +222,12 @@ func cutPrefixed(rs *records) error {
 	for body, at := rs.body.data, 0; at < len(body); {
 		number := len(rs.entries) + 1
 		if len(body)-at < 4 {
-			return problem("invalid", "the body ends in the middle of the length of record %d; nothing was appended", number)
+			return problem("invalid", "the body is truncated in the length prefix of record %d; nothing was appended", number)
 		}
 		length := int64(binary.BigEndian.Uint32(body[at:]))
 		if at += 4; length > int64(len(body)-at) {
-			return problem("invalid", "record %d, whose length stands at byte %d, would have %d bytes, and the body has %d more; nothing was appended", number, at-4, length, len(body)-at)
+			return problem("invalid", "record %d (length prefix at byte %d) declares %d bytes, but only %d remain; "+
+				"nothing was appended", number, at-4, length, len(body)-at)
 		}
 		if err := rs.add(aof.Entry{Data: body[at : at+int(length)]}); err != nil {
 			return err
@@ -242,7 +244,7 @@ func cutJSON(rs *records) error {
 		return err
 	}
 	if why := wire.BrokenText(body); why != "" {
-		return problem("invalid", "the JSON has %s, which would be stored as something else; send such bytes as data_base64. Nothing was appended", why)
+		return problem("invalid", "the JSON contains %s; send such data as data_base64. Nothing was appended", why)
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))
 	for _, want := range []json.Token{json.Delim('{'), "records", json.Delim('[')} {
@@ -261,7 +263,7 @@ func cutJSON(rs *records) error {
 	}
 	for _, want := range []json.Token{json.Delim(']'), json.Delim('}')} {
 		if got, err := dec.Token(); err != nil || got != want {
-			return problem("invalid", `something other than its end follows the records; nothing was appended`)
+			return problem("invalid", `unexpected data after the records array; nothing was appended`)
 		}
 	}
 	return behindJSON(dec)

@@ -121,7 +121,7 @@ func (c *call) listenToStreams() error {
 	life, text, _ := strings.Cut(c.query.Get("after"), "-")
 	after, err := strconv.ParseUint(text, 10, 64)
 	if c.query.Has("after") && (err != nil || life == "") {
-		return problem("invalid", "after is the next of an answer, and not %.40q", c.query.Get("after"))
+		return problem("invalid", "after must be the next field of an earlier response, not %.40q", c.query.Get("after"))
 	}
 	wait, err := askWait(c, 0)
 	if err != nil {

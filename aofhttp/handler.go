@@ -1,15 +1,15 @@
-// Package aofhttp serves a store over HTTP: records are appended with POST and read with GET, page by page or as they come.
-// A Handler is an http.Handler for any program that has a store open; the command `aof serve` is one such program.
+// Package aofhttp serves a store over HTTP: clients append records with POST and read them with GET, in pages or live.
+// A Handler is an http.Handler for any program that has a store open; `aof serve` is one such program.
 //
 //	tokens, err := tokenfile.Open(filepath.Join(dir, tokenfile.Name), nil) // what `aof token create` made
 //	h, err := aofhttp.New(store, aofhttp.Options{Allow: tokens.Allow})
 //	mux.Handle("/aof/", http.StripPrefix("/aof", h))
 //	server.RegisterOnShutdown(h.Drain)
 //
-// The example has all of a program that does this.
+// The package example is a complete program.
 //
-// docs/reference/http.md has the routes. The package hides how names of streams travel in paths, how a body becomes records, and how
-// memory, slow clients and the end of the server are dealt with.
+// docs/reference/http.md lists the routes. The package hides how stream names are encoded in paths, how a body becomes
+// records, and how memory limits, slow clients and shutdown are handled.
 package aofhttp
 
 import (
@@ -31,48 +31,47 @@ import (
 
 // Defaults of Options.
 const (
-	DefaultMaxMemory = 256 << 20 // or a quarter of what the process may take, if that is less
+	DefaultMaxMemory = 256 << 20 // or a quarter of the process's memory limit, if that is less
 	DefaultMaxLive   = 5000
 )
 
 // Options configure a Handler. Only Allow is required.
 type Options struct {
-	// Allow says who sent a request, and what that may do. Tokens.Allow asks for a token; Everybody lets anybody do anything.
-	// Its error refuses the request, with 401 unless it is a *Problem.
+	// Allow authenticates a request and returns the caller's permissions. Tokens.Allow requires a token; Everybody allows
+	// everything. An error refuses the request, with status 401 unless it is a *Problem.
 	//
-	// It is asked again every few seconds about an answer that lasts, such as that of a follower, which ends when it refuses. So it should
-	// be quick, and must not read the body.
+	// Allow is called again every few seconds during a long response, such as a live read, and an error ends that
+	// response. It should therefore be fast, and must not read the body.
 	Allow func(*http.Request) (Caller, error)
-	// MaxBody is the size in bytes of the largest body of an append, after decompression. 0 means the store's largest batch, or an
-	// eighth of what the process may take if that is less.
+	// MaxBody is the maximum size of an append's body in bytes, after decompression. 0 means the store's maximum batch
+	// size, or an eighth of the process's memory limit if that is less.
 	MaxBody int64
-	// MaxMemory limits the bytes of all bodies and answers that are held at the same time. Beyond it, requests are answered with 503.
-	// Answers get half of it at most: clients that take them slowly leave room for appends. One Caller, known by its name, gets half of what there
-	// is for each. 0 means DefaultMaxMemory.
+	// MaxMemory limits the bytes of all request and response bodies held at once; further requests get status 503.
+	// Responses may use at most half, so that slow readers cannot block appends. One Caller, identified by name, may use
+	// half of each allowance. 0 means DefaultMaxMemory.
 	MaxMemory int64
-	// MaxLive limits the requests that follow a stream or wait for its next record. 0 means DefaultMaxLive. Each may need a connection: so there are
-	// fewer if the process may have few files open (`ulimit -n`), about a third of them, or little memory. Where more want to follow, those
-	// of package aofclient and of browsers take turns, and get some records late: see "Limits" in docs/reference/http.md. Others are refused.
+	// MaxLive limits concurrent live reads and long polls. 0 means DefaultMaxLive. The limit is lowered to about a third
+	// of the open file limit (`ulimit -n`), and if memory is short. Beyond it, aofclient and browser readers share the
+	// slots and get some records late, and other clients are refused: see docs/reference/http.md.
 	MaxLive int
-	// Command runs a command line of aof on the store, and returns the exit code: aofcmd.Command does. It refuses what Command.Caller may not
-	// do. nil runs none. Its context ends with ErrInterrupted as its cause; with a *Problem, if the caller may not do any more what it
-	// does; or because nobody waits for it any more.
+	// Command runs an aof command line on the store and returns the exit code; aofcmd.Command provides one, and nil
+	// disables commands. It must enforce the permissions of Command.Caller. Its context ends when the user interrupts it
+	// (the cause is ErrInterrupted), the caller loses a permission (the cause is a *Problem), or the client disconnects.
 	Command func(context.Context, *Command) (code int)
-	// Metrics answers GET /metrics for callers with that right; nil answers 404.
+	// Metrics serves GET /metrics to callers with the metrics permission. If it is nil, the route returns 404.
 	Metrics http.Handler
-	// Certificate returns the one that clients see, and what those say who refuse it, nil if none does. What is wrong with it is shown with what is
-	// wrong with the store: it keeps clients out, and they cannot say so here. nil, or a nil certificate, is none.
+	// Certificate, if set, returns the server's TLS certificate (or nil), and the error reported by clients that reject
+	// it, if any. The health checks use it to report problems that keep clients from connecting.
 	Certificate func() (_ *x509.Certificate, refused error)
-	// History has the numbers of the last hour for GET /v1/history; nil answers 404.
+	// History supplies the last hour's statistics for GET /v1/history. If it is nil, the route returns 404.
 	History *History
-	// Origins are the web pages, such as https://app.example, whose scripts may use the handler from a browser.
+	// Origins lists the origins, such as https://app.example, that may use the handler from a browser (CORS).
 	Origins []string
-	// Logger receives requests that failed because of the server, who changed more than records, and with slog.LevelDebug every request. nil
-	// logs nothing.
+	// Logger, if set, receives server errors, audit lines and, at slog.LevelDebug, every request.
 	Logger *slog.Logger
 }
 
-// Handler serves one store. Any number of goroutines may use it.
+// Handler serves one store. It is safe for concurrent use.
 type Handler struct {
 	store    *aof.Store
 	o        Options
@@ -100,13 +99,13 @@ type Handler struct {
 	api      func() object // its description, which has the routes, and is one
 }
 
-// New returns a Handler for a store that stays open as long as it is used. Closing the store is left to its owner.
+// New returns a Handler for a store. The caller must keep the store open while the Handler is in use, and close it.
 func New(store *aof.Store, o Options) (*Handler, error) {
 	if store == nil {
-		return nil, errors.New("aofhttp: there is no store")
+		return nil, errors.New("aofhttp: the store is nil")
 	}
 	if o.Allow == nil {
-		return nil, errors.New("aofhttp: Options.Allow says who may do what, and is missing; aofhttp.Everybody lets anybody do anything")
+		return nil, errors.New("aofhttp: Options.Allow is required; use aofhttp.Everybody to allow every request")
 	}
 	if o.MaxMemory == 0 {
 		o.MaxMemory = min(DefaultMaxMemory, memoryLimit()/4)
@@ -145,15 +144,15 @@ func New(store *aof.Store, o Options) (*Handler, error) {
 	return h, nil
 }
 
-// Drain ends all requests that follow a stream or wait for its next record, each behind a whole record, and refuses new ones:
-// their clients go on elsewhere from their cursors. Other requests are served, and each ends its connection. Without it,
-// http.Server.Shutdown waits for followers for ever: use http.Server.RegisterOnShutdown. Waits for the bucket end too.
+// Drain ends all live reads, long polls and waits for the bucket, and refuses new ones. Readers stop after a complete
+// record and can resume elsewhere from their cursors. Other requests are still served, and close their connections.
+// Register Drain with http.Server.RegisterOnShutdown, or Shutdown waits for live readers indefinitely.
 func (h *Handler) Drain() { h.drain() }
 
 // Draining reports whether Drain was called.
 func (h *Handler) Draining() bool { return h.ending.Err() != nil }
 
-// ServeHTTP answers one request.
+// ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	now := time.Now()
 	c := &call{h: h, w: w, r: r, began: now, asked: now}

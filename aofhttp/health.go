@@ -16,7 +16,7 @@ func (c *call) alive() error { return c.send(http.StatusOK, typeText, []byte("al
 // metrics answers with what Options.Metrics knows.
 func (c *call) metrics() error {
 	if c.h.o.Metrics == nil {
-		return problem("no-route", "this program has no metrics here")
+		return problem("no-route", "this program does not serve metrics here")
 	}
 	c.status = http.StatusOK
 	c.h.o.Metrics.ServeHTTP(c.w, c.r)
@@ -28,7 +28,7 @@ const typeText = "text/plain; charset=utf-8"
 // ready says whether requests should be sent here; with for=append, whether appends should.
 func (c *call) ready() error {
 	if c.h.Draining() {
-		return problem("closing", "the server is being stopped")
+		return problem("closing", "the server is shutting down")
 	}
 	switch what := c.query.Get("for"); what {
 	case "", "read":
@@ -40,16 +40,16 @@ func (c *call) ready() error {
 			return err
 		}
 	default:
-		return problem("invalid", "for is read or append, not %.40q", what)
+		return problem("invalid", "the for parameter must be read or append, not %.40q", what)
 	}
 	return c.send(http.StatusOK, typeText, []byte("ready\n"))
 }
 
-// Starting answers while a store is being opened, and Stopping once it is about to be closed: the process is alive, and every other
-// request is to be sent again.
+// Starting serves requests while a store is being opened, and Stopping while it is being closed. Both pass the liveness
+// check, and respond to every other request with a retryable error.
 var (
 	Starting http.Handler = away{"starting", "the store is being opened"}
-	Stopping http.Handler = away{"closing", "the server is being stopped"}
+	Stopping http.Handler = away{"closing", "the server is shutting down"}
 )
 
 type away struct{ kind, why string }

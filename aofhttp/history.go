@@ -16,8 +16,8 @@ const (
 	leastLook   = time.Second // two looks that are nearer tell no rate
 )
 
-// History takes samples of a store's numbers for GET /v1/history, also while nobody looks at them: whoever comes because of a problem sees
-// the hour before it. An idle store is looked at every ten seconds, and adds no samples. It also remembers damage that was met.
+// History samples a store's statistics every ten seconds for GET /v1/history, so that the hour before a problem can be
+// examined. An idle store adds no samples. History also remembers detected damage.
 type History struct {
 	store   *aof.Store
 	file    string    // what the next program is left, "" if nothing is
@@ -53,12 +53,12 @@ type look struct {
 
 func lookOf(s *aof.Stats, at time.Time) look { return look{at, s.Appends, s.Records, s.Bytes, s.Syncs} }
 
-// NewHistory begins to take samples. Close ends that.
+// NewHistory starts sampling, which continues until Close.
 func NewHistory(store *aof.Store) *History { return OpenHistory(store, "") }
 
-// OpenHistory is NewHistory, which goes on from what the last program left in a file: the samples of the last hour, events, and the damage that was
-// met. It is written when the history is closed, twice a minute while something happens, and when damage is met. The file promises nothing: if it is missing
-// or cannot be read, the history begins anew, and if it cannot be written, so does the next one.
+// OpenHistory is like NewHistory, but persists the samples, events and detected damage in a file. The file is written
+// on Close, twice a minute during activity, and when damage is detected. Persistence is best effort: if the file cannot
+// be read or written, the next history starts empty.
 func OpenHistory(store *aof.Store, file string) *History {
 	now := time.Now()
 	stats := store.Stats()
@@ -86,7 +86,7 @@ func OpenHistory(store *aof.Store, file string) *History {
 	return h
 }
 
-// Close ends the taking of samples, and leaves them for the next program if there is a file for that. Those that there are stay.
+// Close stops sampling and saves the history to its file, if it has one. Existing samples remain readable.
 func (h *History) Close() {
 	h.stop()
 	h.work.Wait()
@@ -221,7 +221,7 @@ func (h *History) gaps(now time.Time) (since time.Time, gaps []wire.Gap) {
 func (c *call) history() error {
 	h := c.h.o.History
 	if h == nil {
-		return problem("no-route", "this program takes no samples: see aofhttp.History")
+		return problem("no-route", "this program does not record a history: see aofhttp.History")
 	}
 	after, _, err := c.number("after", 0)
 	if err != nil {

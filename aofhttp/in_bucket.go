@@ -56,15 +56,15 @@ func waitInBucket(c *call) error {
 	first, _, fromErr := c.number("from", 1)
 	wait, waitErr := askWait(c, uploadWait)
 	st, err := c.stream()
-	if err := cmp.Or(fromErr, waitErr, c.h.needBucket("a wait for the bucket"), checkRecord(c, st), err); err != nil {
+	if err := cmp.Or(fromErr, waitErr, c.h.needBucket("waiting for the bucket"), checkRecord(c, st), err); err != nil {
 		return err
 	}
 	if aof.Seq(first) > c.seq {
-		return problem("invalid", "from=%d is behind record %d", first, c.seq)
+		return problem("invalid", "from=%d is after record %d", first, c.seq)
 	}
 	if life := c.query.Get("life"); life != "" && life != c.h.life && life != c.h.lifeOf(st) {
-		p := problem("closing", "the server was restarted since the append, or the stream was made again: "+
-			"read record %d with in_bucket=true to see whether it is the same", c.seq)
+		p := problem("closing", "the server was restarted or the stream was recreated after the append: "+
+			"read record %d with in_bucket=true to check that it is the same record", c.seq)
 		p.Retry = false
 		return p
 	}
@@ -151,7 +151,7 @@ func notInBucket(c *call, first, last aof.Seq, err error) (_ bucketAnswer, statu
 	case over && c.h.Draining():
 		p.Kind, err = "closing", errDrained
 	case over:
-		p, err = Problem{Kind: k.name}, errors.New("the wait is over")
+		p, err = Problem{Kind: k.name}, errors.New("the wait timed out")
 		if trouble := c.h.store.Stats().UploadErr; trouble != nil {
 			p.Why = "the last upload failed: " + trouble.Error()
 			err = errors.New(p.Why)

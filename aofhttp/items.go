@@ -15,7 +15,8 @@ func cutItems(rs *records) error {
 		}
 		kind, length := body[at], int64(binary.BigEndian.Uint32(body[at+1:]))
 		if length > int64(len(body)-at-wire.ItemHeadBytes) {
-			return problem("invalid", "the item at byte %d would have %d bytes, and the body has %d more; nothing was appended", at, length, len(body)-at-wire.ItemHeadBytes)
+			return problem("invalid", "the item at byte %d declares %d bytes, but only %d remain; nothing was appended", at,
+				length, len(body)-at-wire.ItemHeadBytes)
 		}
 		content := body[at+wire.ItemHeadBytes:][:length]
 		taken, err := before.Take(kind, content)

@@ -100,7 +100,7 @@ func (s sievedSource) Next(ctx context.Context) (aof.Record, error) {
 }
 
 // errTired ends a page that has looked for its types for searchTime. The next page goes on from there.
-var errTired = errors.New("the page has taken long enough")
+var errTired = errors.New("the time limit for one page was reached")
 
 // timedSource is the source of a page with some types only.
 type timedSource struct {

@@ -67,7 +67,8 @@ func (c *call) sendsAtOnce() error {
 
 // wrapped is the answer where something around the handler hides what it needs.
 func (c *call) wrapped(method string) *Problem {
-	return problem("internal", "the program that serves the store wraps the http.ResponseWriter in a %T, which hides its method %s: give that type a method Unwrap", c.w, method)
+	return problem("internal", "the http.ResponseWriter wrapper %T hides the method %s: add an Unwrap method to it", c.w,
+		method)
 }
 
 // endBothWays ends a request that went on while it was answered. If package http did that behind the handler, it would take the end of the request

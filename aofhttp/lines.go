@@ -168,7 +168,7 @@ func serveCounts(c *call) error {
 	}
 	zone, err := strconv.ParseInt(cmp.Or(c.query.Get("zone"), "0"), 10, 18)
 	if err != nil {
-		return problem("invalid", "zone is by how many seconds a clock is ahead of UTC, not %.40q", c.query.Get("zone"))
+		return problem("invalid", "zone must be an offset from UTC in seconds, not %.40q", c.query.Get("zone"))
 	}
 	w, err := beginWalk(c, false)
 	if err != nil {
@@ -216,7 +216,7 @@ func beginWalk(c *call, newer bool) (_ *browse.Walk, err error) {
 	var q browse.Query
 	text := c.query.Get("contains")
 	if q.Text = logline.NewFinder(text); len(text) > mostText {
-		return nil, problem("invalid", "contains is a text of 1 to %d bytes", mostText)
+		return nil, problem("invalid", "contains must be 1 to %d bytes long", mostText)
 	}
 	if q.Errors, err = c.flag("errors"); err != nil {
 		return nil, err
@@ -249,7 +249,8 @@ func askStart(c *call) (start browse.Start, err error) {
 	if c.query.Has("cursor") {
 		var ok bool
 		if start.Cut, ok = browse.ParseCut(c.query.Get("cursor")); !ok {
-			return start, problem("invalid", "cursor is began or next of an answer, not %.40q", c.query.Get("cursor"))
+			return start, problem("invalid", "cursor must be the began or next field of a response, not %.40q",
+				c.query.Get("cursor"))
 		}
 		return start, nil
 	}
@@ -258,7 +259,7 @@ func askStart(c *call) (start browse.Start, err error) {
 		id, wrongID := strconv.ParseUint(left, 10, 32)
 		seq, wrongSeq := strconv.ParseUint(right, 10, 64)
 		if wrongID != nil || wrongSeq != nil || seq == 0 {
-			return start, problem("invalid", "line is the number of a stream, a dot and a seq, as in 3.1200, not %.40q", text)
+			return start, problem("invalid", "line must have the form STREAM_ID.SEQ, such as 3.1200, not %.40q", text)
 		}
 		start.ID, start.Seq = uint32(id), aof.Seq(seq)
 	}
@@ -282,7 +283,8 @@ func askStreams(c *call) (chosen []aof.StreamInfo, err error) {
 	if !c.query.Has("stream") {
 		var asked []string
 		if json.Unmarshal([]byte(cmp.Or(c.query.Get("names"), `["*"]`)), &asked) != nil || len(asked) > browse.MostStreams {
-			return nil, problem("invalid", `names is a JSON array of at most %d names such as ["orders","web*"], not %.100q`,
+			return nil, problem("invalid",
+				`names must be a JSON array of at most %d names such as ["orders","web*"], not %.100q`,
 				browse.MostStreams, c.query.Get("names"))
 		}
 		names = nil

@@ -39,21 +39,21 @@ func (c *call) live() (leave func(), err error) {
 // seat is live for what may take turns with others. It can have the place of one that has had it for so long.
 func (c *call) seat(takesTurns bool, turn time.Duration) (*seat, error) {
 	if c.h.Draining() {
-		return nil, problem("closing", "the server is being stopped: ask again from the cursor")
+		return nil, problem("closing", "the server is shutting down: reconnect and resume from the cursor")
 	}
 	if s := c.h.seats.take(c.h.o.MaxLive, takesTurns, turn); s != nil {
 		return s, nil
 	}
-	return nil, c.h.crowded("no more may")
+	return nil, c.h.crowded("no more are allowed")
 }
 
 // crowded is the problem of a request that has to wait because others follow.
 func (h *Handler) crowded(so string) *Problem {
-	remedy := "raise max_followers, or aofhttp.Options.MaxLive"
+	remedy := "raise max_followers or aofhttp.Options.MaxLive"
 	if h.fewFiles {
-		remedy = "let the server have more files open, which `ulimit -n` shows and sets"
+		remedy = "raise the server's open file limit (`ulimit -n`)"
 	}
-	p := problem("busy", "%d requests are waiting for records, and %s: %s", h.o.MaxLive, so, remedy)
+	p := problem("busy", "%d live readers are connected, and %s: %s", h.o.MaxLive, so, remedy)
 	p.Limit = int64(h.o.MaxLive)
 	return p
 }
@@ -178,8 +178,8 @@ func (f *flow) add(rec *aof.Record, behind spot) (more bool, err error) {
 
 // errDrained ends an answer behind a whole record, because the server is being stopped. errTurn does because others wait for its place.
 var (
-	errDrained = errors.New("the server is being stopped")
-	errTurn    = errors.New("others wait for the place")
+	errDrained = errors.New("the server is shutting down")
+	errTurn    = errors.New("other live readers are waiting for a slot")
 )
 
 // end closes the answer where it could not go on. Lines, events and items say why; the length-prefixed form breaks off, because its end would
@@ -324,7 +324,7 @@ func (c *call) follow(from shelf, ask *readAsk) error {
 		}
 		err = errDrained
 	} else if turn {
-		err = c.h.crowded("others take their turn")
+		err = c.h.crowded("others are waiting for a slot")
 	}
 	_ = f.end(err)
 	return nil

@@ -22,7 +22,7 @@ type ownerKey struct{}
 // owner is who can open the socket.
 var owner = Caller{Name: "owner", May: func(Right, string) bool { return true }}
 
-// Local is a handler at work on the socket of its store.
+// Local is a handler that is being served on its store's local socket.
 type Local struct {
 	path   string
 	dir    os.FileInfo
@@ -33,19 +33,20 @@ type Local struct {
 	ended  chan struct{}
 }
 
-// ServeLocal serves the handler on a socket in the directory of its store, where only the owner of the directory reaches it, and needs
-// no token. If the handler has an Options.Command, the command aof works beside the program.
+// ServeLocal serves the handler on a socket in the store's directory. Only the directory's owner can connect, and needs
+// no token. If Options.Command is set, the aof command can use the store while the program has it open.
 //
-// Call it while the store is open: then a socket that is there was left by an earlier life. A second call for the same directory is refused until
-// the first one's socket is closed. It has no effect on the handler's other connections.
+// Call it while the store is open, because it replaces any socket left by an earlier run. A second call for the same
+// directory fails until the first socket is closed. The handler's other connections are not affected.
 func ServeLocal(dir string, h *Handler) (_ *Local, err error) {
 	h.dir.Store(&dir)
 	place, err := os.Stat(dir)
 	if err != nil {
-		return nil, fmt.Errorf("aofhttp: look at the directory of the store: %w", err)
+		return nil, fmt.Errorf("aofhttp: stat the store's directory: %w", err)
 	}
 	if !locals.take(place) {
-		return nil, fmt.Errorf("aofhttp: this program serves %s on its socket already: aofhttp.ServeLocal and aofcmd.ServeLocal make the same one. For both, give the handler the Options.Command that aofcmd.Command returns", dir)
+		return nil, fmt.Errorf("aofhttp: this program already serves the socket of %s. Instead of calling both "+
+			"aofhttp.ServeLocal and aofcmd.ServeLocal, set Options.Command to the result of aofcmd.Command", dir)
 	}
 	defer func() {
 		if err != nil {
@@ -54,11 +55,11 @@ func ServeLocal(dir string, h *Handler) (_ *Local, err error) {
 	}()
 	listener, path, err := conns.ListenSocket(dir)
 	if err != nil {
-		return nil, fmt.Errorf("aofhttp: make the socket of the store: %w", err)
+		return nil, fmt.Errorf("aofhttp: create the store's socket: %w", err)
 	}
 	made, err := os.Lstat(path)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("aofhttp: look at the socket of the store: %w", err), listener.Close())
+		return nil, errors.Join(fmt.Errorf("aofhttp: stat the store's socket: %w", err), listener.Close())
 	}
 	limited := conns.Limit(listener, conns.PerListener())
 	eased := func(w http.ResponseWriter, r *http.Request) {
@@ -111,15 +112,15 @@ func (p *places) leave(dir os.FileInfo) {
 // closeWait is how long Close waits for requests. A verb of the command may go on for ten seconds, and then says how far it came.
 const closeWait = 15 * time.Second
 
-// Close is Shutdown, with 15 seconds for requests on their way. Call it before the store is closed.
+// Close calls Shutdown, allowing 15 seconds for requests in progress. Call it before closing the store.
 func (l *Local) Close() error {
 	ctx, done := context.WithTimeout(context.Background(), closeWait)
 	defer done()
 	return l.Shutdown(ctx)
 }
 
-// Shutdown removes the socket, lets requests come to their end until ctx ends, and breaks off the others. It drains the handler. A context that has
-// ended already, as that of a program often has when it stops, leaves them no time: see Close.
+// Shutdown removes the socket, drains the handler, and waits for requests in progress until ctx ends; it then aborts
+// them. If the program's context has already ended, use Close instead.
 func (l *Local) Shutdown(ctx context.Context) error {
 	defer locals.leave(l.dir)
 	if now, err := os.Lstat(l.path); err == nil && os.SameFile(l.made, now) { // and not that of somebody who came after

@@ -100,12 +100,12 @@ func (h *holding) admitLocked(more int64) error {
 
 var (
 	tooMuch = [uses]string{
-		forBodies:  "for one request, the server has %d bytes of memory, and short records take many times their size: send them in several",
-		forAnswers: "for one request, the server has %d bytes of memory, and it holds the next record of each stream that is read: read fewer at once",
+		forBodies:  "a request may use %d bytes of memory, and short records need many times their size: split the request",
+		forAnswers: "a request may use %d bytes of memory, and each stream being read buffers a record: read fewer streams",
 	}
 	noRoom = [uses]string{
-		forBodies:  "the server is receiving as much as it can hold for this caller; nothing of this was appended",
-		forAnswers: "the server is sending as much as it can hold for this caller",
+		forBodies:  "this caller's requests have reached the server's memory limit; nothing was appended",
+		forAnswers: "this caller's responses have reached the server's memory limit",
 	}
 )
 

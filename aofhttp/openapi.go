@@ -39,9 +39,10 @@ const (
 // forms are the media types in which something can be had, or sent.
 type forms []media
 
-// The forms of records. docs/reference/http.md says how they look.
+// The media types of records, which docs/reference/http.md describes, and of the web UI's files.
 var (
 	readForms   = forms{lines, typeRecords, wire.TypeItems, "text/event-stream"}
+	pageForms   = forms{webPage, "text/css", "text/javascript", "text/markdown", "image/svg+xml"}
 	appendForms = forms{anyBytes, lines, typeRecords, typeRecords + "+json", wire.TypeItems}
 )
 
@@ -53,54 +54,54 @@ type line[T any] struct {
 }
 
 var abouts = map[string]about{
-	"GET /":                                  {"The page for people.", 200, webPage, nil},
-	"GET /page/{file}":                       {"What the page needs.", 200, forms{webPage, "text/css", "text/javascript", "text/markdown", "image/svg+xml"}, nil},
-	"GET /livez":                             {"Say that the process answers.", 200, plainText, nil},
-	"GET /readyz":                            {"Say whether requests should be sent here.", 200, plainText, nil},
+	"GET /":                                  {"The web UI.", 200, webPage, nil},
+	"GET /page/{file}":                       {"Get a file of the web UI.", 200, pageForms, nil},
+	"GET /livez":                             {"Liveness check.", 200, plainText, nil},
+	"GET /readyz":                            {"Readiness check.", 200, plainText, nil},
 	"GET /problems/{kind}":                   {"Explain a kind of problem.", 200, plainText, nil},
-	"GET /metrics":                           {"Numbers for Prometheus.", 200, plainText, nil},
-	"GET /v1/openapi.json":                   {"This description.", 200, object{}, nil},
-	"POST /v1/command":                       {"Run a verb of the command aof, which needs rights of its own. aofhttp.RunLocal and aofhttp.RunAt send it.", 200, anyBytes, anyBytes},
-	"GET /v1/caller":                         {"Say who asks, and what that may do with the store, and with a stream.", 200, wire.CallerAnswer{}, nil},
-	"GET /v1/streams":                        {"List the streams that the caller has any right for, sorted by name.", 200, streamsPage{}, nil},
-	"GET /v1/records":                        {"Read the records of all streams that the caller may read, in the order in which they were accepted.", 200, readForms, nil},
-	"PUT /v1/streams/{stream}":               {"Make a stream, or find it: then the status is 200.", 201, described{}, createAsk{}},
+	"GET /metrics":                           {"Prometheus metrics.", 200, plainText, nil},
+	"GET /v1/openapi.json":                   {"This OpenAPI description.", 200, object{}, nil},
+	"POST /v1/command":                       {"Run an aof command, subject to its permissions.", 200, anyBytes, anyBytes},
+	"GET /v1/caller":                         {"Get the caller and its permissions.", 200, wire.CallerAnswer{}, nil},
+	"GET /v1/streams":                        {"List the streams visible to the caller.", 200, streamsPage{}, nil},
+	"GET /v1/records":                        {"Read all readable streams in global order.", 200, readForms, nil},
+	"PUT /v1/streams/{stream}":               {"Create a stream (200 if it exists).", 201, described{}, createAsk{}},
 	"GET /v1/streams/{stream}":               {"Describe a stream.", 200, streamAnswer{}, nil},
 	"DELETE /v1/streams/{stream}":            {"Delete a stream.", 204, nil, nil},
-	"POST /v1/streams/{stream}/records":      {"Append records as one batch. They are durable when this is answered, unless ack says otherwise.", 201, appended{}, appendForms},
-	"GET /v1/streams/{stream}/records":       {"Read records: a page, all there are, or those to come as well.", 200, readForms, nil},
-	"GET /v1/streams/{stream}/records/{seq}": {"The bytes of one record.", 200, anyBytes, nil},
-	"POST /v1/streams/{stream}/trim":         {"Remove the records before one of them.", 200, trimAnswer{}, trimAsk{}},
-	"GET /v1/streams/{stream}/retention":     {"The limits of a stream.", 200, wire.Limits{}, nil},
-	"PUT /v1/streams/{stream}/retention":     {"Give a stream limits of its own.", 200, wire.Limits{}, wire.LimitsIn{}},
-	"DELETE /v1/streams/{stream}/retention":  {"Give a stream the limits of the store again.", 200, wire.Limits{}, nil},
-	"GET /v1/streams/{stream}/places":        {"Where the records of a stream are, from the oldest to the newest.", 200, wire.Places{}, nil},
-	"POST /v1/streams/{stream}/hydrate":      {"Bring records back from the bucket to the disk.", 200, line[wire.Hydrated]{}, span{}},
-	"POST /v1/streams/{stream}/evict":        {"Remove records from the disk that are in the bucket.", 200, line[wire.Evicted]{}, span{}},
-	"GET /v1/store":                          {"How the store is.", 200, wire.Now{}, nil},
-	"GET /v1/files":                          {"The files of the journal.", 200, wire.Files{}, nil},
-	"GET /v1/packs":                          {"The packs, on the disk and in the bucket.", 200, wire.Packs{}, nil},
-	"GET /v1/events":                         {"The last thousand things that the store did or came across.", 200, wire.Events{}, nil},
-	"GET /v1/events/streams":                 {"The streams that were created and deleted, of those that the caller has any right for.", 200, wire.StreamEvents{}, nil},
-	"GET /v1/history":                        {"What the store did in the last hour.", 200, wire.History{}, nil},
-	"POST /v1/store/seal":                    {"Seal the open file of the journal and all before it.", 200, line[wire.Sealed]{}, nil},
-	"POST /v1/store/upload":                  {"Put everything into the bucket that it lacks.", 200, line[wire.Uploaded]{}, nil},
-	"POST /v1/store/verify":                  {"Compare records with their checksums.", 200, line[wire.Verified]{}, verifyAsk{}},
-	"POST /v1/store/reclaim":                 {"Take everything off the disk that nobody can read any more.", 200, line[wire.Reclaimed]{}, nil},
-	"POST /v1/store/retention":               {"Trim what is beyond the limits of the streams, or say what that would be.", 200, line[wire.Expired]{}, expireAsk{}},
+	"POST /v1/streams/{stream}/records":      {"Append a batch, durably by default.", 201, appended{}, appendForms},
+	"GET /v1/streams/{stream}/records":       {"Read a page, all records, or a live stream.", 200, readForms, nil},
+	"GET /v1/streams/{stream}/records/{seq}": {"Get the bytes of one record.", 200, anyBytes, nil},
+	"POST /v1/streams/{stream}/trim":         {"Remove the records before a seq.", 200, trimAnswer{}, trimAsk{}},
+	"GET /v1/streams/{stream}/retention":     {"Get a stream's retention limits.", 200, wire.Limits{}, nil},
+	"PUT /v1/streams/{stream}/retention":     {"Set retention limits.", 200, wire.Limits{}, wire.LimitsIn{}},
+	"DELETE /v1/streams/{stream}/retention":  {"Revert to the store's retention limits.", 200, wire.Limits{}, nil},
+	"GET /v1/streams/{stream}/places":        {"List the storage tiers of the records.", 200, wire.Places{}, nil},
+	"POST /v1/streams/{stream}/hydrate":      {"Download records to the disk.", 200, line[wire.Hydrated]{}, span{}},
+	"POST /v1/streams/{stream}/evict":        {"Evict uploaded records from disk.", 200, line[wire.Evicted]{}, span{}},
+	"GET /v1/store":                          {"Get the store's status and health checks.", 200, wire.Now{}, nil},
+	"GET /v1/files":                          {"List the journal files.", 200, wire.Files{}, nil},
+	"GET /v1/packs":                          {"List the packs on disk and in the bucket.", 200, wire.Packs{}, nil},
+	"GET /v1/events":                         {"List the last 1,000 store events.", 200, wire.Events{}, nil},
+	"GET /v1/events/streams":                 {"List stream creations and deletions.", 200, wire.StreamEvents{}, nil},
+	"GET /v1/history":                        {"Get the last hour's statistics.", 200, wire.History{}, nil},
+	"POST /v1/store/seal":                    {"Seal all journal files.", 200, line[wire.Sealed]{}, nil},
+	"POST /v1/store/upload":                  {"Upload the backlog.", 200, line[wire.Uploaded]{}, nil},
+	"POST /v1/store/verify":                  {"Verify checksums.", 200, line[wire.Verified]{}, verifyAsk{}},
+	"POST /v1/store/reclaim":                 {"Free the space of deleted data.", 200, line[wire.Reclaimed]{}, nil},
+	"POST /v1/store/retention":               {"Apply or preview retention.", 200, line[wire.Expired]{}, expireAsk{}},
 
-	"GET /v1/streams/{stream}/records/{seq}/bucket": {"Wait until the bucket has a record.", 200, bucketAnswer{}, nil},
+	"GET /v1/streams/{stream}/records/{seq}/bucket": {"Wait until a record is uploaded.", 200, bucketAnswer{}, nil},
 
-	"POST /v1/sent/cursors": {"Say how far the server has streams of a sender.", 200, sent.Standing{}, sent.Question{}},
-	"POST /v1/sent/records": {"Take the next records of a sender.", 200, sent.Standing{}, media(sent.TypeLoad)},
-	"GET /v1/senders":       {"The stores that send to this one.", 200, sendersAnswer{}, nil},
+	"POST /v1/sent/cursors": {"Get a sender's cursors (store-and-forward).", 200, sent.Standing{}, sent.Question{}},
+	"POST /v1/sent/records": {"Accept a sender's next records.", 200, sent.Standing{}, media(sent.TypeLoad)},
+	"GET /v1/senders":       {"List the stores that send to this server.", 200, sendersAnswer{}, nil},
 
-	"GET /v1/lines":        {"Find lines of logs, from the newest back or from any time.", 200, linesAnswer{}, nil},
-	"GET /v1/lines/counts": {"Count such lines over time, from the newest back.", 200, countsAnswer{}, nil},
+	"GET /v1/lines":        {"Search log lines, from the newest or from a given time.", 200, linesAnswer{}, nil},
+	"GET /v1/lines/counts": {"Count matching log lines per time interval.", 200, countsAnswer{}, nil},
 
 	"POST /v1/commits": {
-		"Append to several streams, all or nothing, if all conditions hold. A condition needs the right read, " +
-			"and a part that makes its stream the right create.", 201, committed{}, wire.Commit{},
+		"Append to several streams atomically if all conditions hold. A condition requires the read permission, " +
+			"and creating a stream the create permission.", 201, committed{}, wire.Commit{},
 	},
 }
 
@@ -118,59 +119,59 @@ var also = map[string][]int{
 // params say what the parameters of the query are: their type, and what they mean. One that means something else on some route stands there
 // with the route.
 var params = map[string][2]string{
-	"for":                          {"string", "append: also say whether appends get through"},
-	"prefix":                       {"string", "only names that begin so"},
-	"names":                        {"string", "only these names, and those that begin like one that ends in *, as a JSON array"},
-	"after":                        {"integer", "the next of the page before"},
-	"GET /v1/streams after":        {"string", "the next of the page before"},
-	"GET /v1/events/streams after": {"string", "the next of the answer before"},
-	"limit":                        {"integer", "how many at most"},
-	"sort":                         {"string", "by trouble, rate, size, records or newest, the highest first; or by name"},
-	"contains":                     {"string", "only names with this text in them"},
-	"skip":                         {"integer", "leave out so many of a sorted list"},
+	"for":                          {"string", "append: also check that appends are accepted"},
+	"prefix":                       {"string", "only names with this prefix"},
+	"names":                        {"string", "a JSON array of names; a trailing * matches a prefix"},
+	"after":                        {"integer", "the next field of the previous page"},
+	"GET /v1/streams after":        {"string", "the next field of the previous page"},
+	"GET /v1/events/streams after": {"string", "the next field of the previous response"},
+	"limit":                        {"integer", "the maximum number of results"},
+	"sort":                         {"string", "trouble, rate, size, records or newest (descending), or name"},
+	"contains":                     {"string", "only names that contain this text"},
+	"skip":                         {"integer", "the number of entries to skip in a sorted list"},
 	"stream":                       {"string", "the name of a stream"},
-	"GET /v1/streams/{stream}/records contains": {"string", "only records with this text in them"},
-	"event_time":                             {"boolean", "reading: since and until go by the records' own times. Appending: the time that a record begins with is its own"},
-	"year":                                   {"integer", "the year of the first timestamp that has none"},
-	"keep_going":                             {"boolean", "leave out what is damaged"},
-	"cut":                                    {"integer", "send at most so many bytes of each record"},
-	"new":                                    {"boolean", "refuse a stream that exists"},
-	"id":                                     {"integer", "only the stream with this id, and not a later one of its name"},
-	"create":                                 {"boolean", "make the stream if it is missing"},
-	"ack":                                    {"string", "accepted: before they are durable; bucket: in the bucket"},
-	"in_bucket":                              {"boolean", "only records that the bucket has"},
-	"life":                                   {"string", "the life of the answer before"},
-	"if_has":                                 {"string", "refuse if a takeover has taken this Aof-Cursor back"},
+	"GET /v1/streams/{stream}/records contains": {"string", "only records that contain this text"},
+	"event_time":                             {"boolean", "filter by event time, or parse it when appending"},
+	"year":                                   {"integer", "the year of the first timestamp, if it lacks one"},
+	"keep_going":                             {"boolean", "skip damaged records"},
+	"cut":                                    {"integer", "truncate each record to this many bytes"},
+	"new":                                    {"boolean", "fail if the stream already exists"},
+	"id":                                     {"integer", "fail unless the stream has this id"},
+	"create":                                 {"boolean", "create the stream if it does not exist"},
+	"ack":                                    {"string", "when to respond: accepted, durable (default) or bucket"},
+	"in_bucket":                              {"boolean", "only records that have been uploaded"},
+	"life":                                   {"string", "the life field of the previous response"},
+	"if_has":                                 {"string", "fail if a failover has rolled back this Aof-Cursor"},
 	"expect_next":                            {"integer", "append only if the first record gets this seq"},
-	"repeat":                                 {"boolean", "with expect_next: the same records may be there already"},
-	"split":                                  {"string", "lines or array: cut the body into records"},
-	"from":                                   {"integer", "the first record"},
-	"last":                                   {"integer", "begin with so many newest records"},
-	"since":                                  {"string", "begin with the first record from this time or age on"},
-	"to":                                     {"integer", "the last record"},
+	"repeat":                                 {"boolean", "with expect_next: succeed if already stored"},
+	"split":                                  {"string", "lines or array: split the body into records"},
+	"from":                                   {"integer", "the seq of the first record"},
+	"last":                                   {"integer", "start with this many of the newest records"},
+	"since":                                  {"string", "start at the first record at or after this time or age"},
+	"to":                                     {"integer", "the seq of the last record"},
 	"until":                                  {"string", "end with the last record up to this time"},
 	"wait":                                   {"string", "how long to wait for a record or the bucket, such as 20s"},
-	"follow":                                 {"boolean", "go on with what comes"},
-	"cells":                                  {"integer", "join ranges until there are at most so many"},
-	"GET /v1/streams/{stream}/records after": {"string", "a cursor, to go on behind it"},
-	"GET /v1/records after":                  {"string", "a cursor of several streams, to go on behind it"},
-	"GET /v1/records limit":                  {"string", "how many at most, or all"},
-	"GET /v1/records contains":               {"string", "only records with this text in them"},
-	"GET /v1/streams/{stream}/records limit": {"string", "how many at most, or all"},
+	"follow":                                 {"boolean", "keep the response open and send new records"},
+	"cells":                                  {"integer", "merge ranges until at most this many remain"},
+	"GET /v1/streams/{stream}/records after": {"string", "resume after this cursor"},
+	"GET /v1/records after":                  {"string", "resume after this multi-stream cursor"},
+	"GET /v1/records limit":                  {"string", "the maximum number of records, or all"},
+	"GET /v1/records contains":               {"string", "only records that contain this text"},
+	"GET /v1/streams/{stream}/records limit": {"string", "the maximum number of records, or all"},
 
-	"errors":                        {"boolean", "only lines of the level error"},
-	"cursor":                        {"string", "began or next of an answer, to go on there"},
-	"line":                          {"string", "begin before this line: the number of its stream, a dot and a seq"},
-	"at":                            {"string", "begin at this time, unless the line is there"},
-	"newer":                         {"boolean", "go to newer lines, and not to older ones"},
-	"step":                          {"integer", "the seconds of a bar: step_seconds of the first answer"},
-	"zone":                          {"integer", "by how many seconds the clock is ahead of UTC that bars begin by"},
-	"GET /v1/lines contains":        {"string", "only lines with this text in them"},
-	"GET /v1/lines since":           {"string", "only lines whose own time is this one or later"},
-	"GET /v1/lines until":           {"string", "only lines whose own time is before this one"},
-	"GET /v1/lines/counts contains": {"string", "only lines with this text in them"},
-	"GET /v1/lines/counts since":    {"string", "only lines whose own time is this one or later"},
-	"GET /v1/lines/counts until":    {"string", "only lines whose own time is before this one"},
+	"errors":                        {"boolean", "only lines at error level"},
+	"cursor":                        {"string", "resume at the began or next field of a response"},
+	"line":                          {"string", "start before this line, given as STREAM_ID.SEQ"},
+	"at":                            {"string", "start at this time if line is absent or no longer exists"},
+	"newer":                         {"boolean", "page towards newer lines instead of older ones"},
+	"step":                          {"integer", "the interval in seconds: step_seconds of the first response"},
+	"zone":                          {"integer", "the UTC offset, in seconds, to which intervals are aligned"},
+	"GET /v1/lines contains":        {"string", "only lines that contain this text"},
+	"GET /v1/lines since":           {"string", "only lines with an event time at or after this time"},
+	"GET /v1/lines until":           {"string", "only lines with an event time before this time"},
+	"GET /v1/lines/counts contains": {"string", "only lines that contain this text"},
+	"GET /v1/lines/counts since":    {"string", "only lines with an event time at or after this time"},
+	"GET /v1/lines/counts until":    {"string", "only lines with an event time before this time"},
 
 	"POST /v1/streams/{stream}/records type": {"string", "the type of each record"},
 	"type":                                   {"array", "only records of these types"},
@@ -204,7 +205,7 @@ func describeAPI() object {
 		if rt.open {
 			op["security"] = []object{}
 		} else {
-			op["description"] = "Needs the right " + rt.right.String() + "."
+			op["description"] = "Requires the permission " + rt.right.String() + "."
 		}
 		if a.asks != nil {
 			schemas.asked = true
@@ -237,8 +238,8 @@ func describeAPI() object {
 func integer() object { return object{"type": "integer", "format": "int64"} }
 
 // inPath describes PathName.
-const inPath = "The name. If it has a slash, a backslash, a percent sign or a control character, is . or .., " +
-	"or begins with ~: give ~ and the unpadded base64url of its bytes."
+const inPath = "The stream name. If it contains a slash, backslash, percent sign or control character, is . or .., " +
+	"or begins with ~, use ~ followed by the unpadded base64url of its bytes."
 
 // parameters describes what stands in the path and in the query.
 func (rt *route) parameters() (all []object) {
@@ -281,9 +282,9 @@ type schemas struct {
 // answer describes a good answer.
 func (s *schemas) answer(gives any) object {
 	if gives == nil {
-		return object{"description": "Done."}
+		return object{"description": "Success."}
 	}
-	return object{"description": "Done.", "content": s.content(gives)}
+	return object{"description": "Success.", "content": s.content(gives)}
 }
 
 func (s *schemas) content(v any) object {

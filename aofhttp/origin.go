@@ -12,7 +12,7 @@ import (
 func checkOrigin(origin string) error {
 	u, err := url.Parse(origin)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.Scheme+"://"+u.Host != origin {
-		return fmt.Errorf("aofhttp: %q is no origin: it is a scheme and a host, such as https://app.example", origin)
+		return fmt.Errorf("aofhttp: invalid origin %q: use a scheme and a host, such as https://app.example", origin)
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func (c *call) pageFile() error { return c.pagePart(c.name) }
 func (c *call) pagePart(name string) error {
 	f, ok := page.Named(name)
 	if !ok {
-		return problem("no-route", "the page has no file %.40q", name)
+		return problem("no-route", "the web UI has no file %.40q", name)
 	}
 	h := c.w.Header()
 	h.Set("Cache-Control", "no-cache") // which means: ask whether it is still the same

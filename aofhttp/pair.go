@@ -81,8 +81,8 @@ func confirmCurrent(c *call) error {
 	if ctx.Err() != nil {
 		err = errors.New("the bucket has not responded within " + confirmWait.String())
 	}
-	return problem("not-leader", "this machine cannot confirm that it is current: %s. "+
-		"A client with only its address can read what it has", checkup.Plain(err))
+	return problem("not-leader", "this machine cannot confirm that it is current: %s. To read possibly stale data, "+
+		"connect to its address alone", checkup.Plain(err))
 }
 
 // reads reports whether the route serves records or describes streams.
@@ -95,7 +95,8 @@ func checkStale(c *call) error {
 		return nil
 	}
 	if stale := c.h.turn().Stale; stale != nil {
-		return problem("not-leader", "this machine may be out of date, so go on at the other one: %s", checkup.Plain(stale))
+		return problem("not-leader", "this machine may be out of date, so continue on the other one: %s",
+			checkup.Plain(stale))
 	}
 	return nil
 }
@@ -146,9 +147,9 @@ func sendOn(c *call, err error) error {
 func (h *Handler) checkReady() error {
 	switch t := h.turn(); {
 	case t.Stale != nil:
-		return problem("not-leader", "this machine may be out of date: GET /v1/store says why")
+		return problem("not-leader", "this machine may be out of date: run `aof status` or GET /v1/store for the reason")
 	case !t.Leads && (t.Problem != nil || h.isBlind()):
-		return problem("not-leader", "this machine follows, and could not take over: GET /v1/store says why")
+		return problem("not-leader", "this follower cannot take over: run `aof status` or GET /v1/store for the reason")
 	}
 	return nil
 }

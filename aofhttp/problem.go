@@ -17,33 +17,32 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// Problem is the answer to a request that did not get what it asked for, as RFC 9457 describes it. It is an error, which an
-// Options.Allow may return.
+// Problem is an RFC 9457 error response. It implements error, so Options.Allow can return one.
 type Problem struct {
 	Type   string `json:"type"`   // the path of a page about this kind
 	Title  string `json:"title"`  // of the kind
 	Status int    `json:"status"` // of HTTP
-	Detail string `json:"detail"` // what happened here, and what to do about it
+	Detail string `json:"detail"` // what failed, and what to do about it
 	Kind   string `json:"kind"`   // one word, for programs
-	// Retry says whether the same request may succeed later and had no effect so far. Then Retry-After says when to send it.
+	// Retry reports that the request had no effect and may succeed later. The Retry-After header gives the delay.
 	Retry bool `json:"retry"`
 
-	First  aof.Seq  `json:"first,omitempty"`  // the oldest record, or the first of those that it is about
-	Last   aof.Seq  `json:"last,omitempty"`   // the last of those
+	First  aof.Seq  `json:"first,omitempty"`  // the oldest record, or the first affected record
+	Last   aof.Seq  `json:"last,omitempty"`   // the last affected record
 	Next   aof.Seq  `json:"next,omitempty"`   // the seq that the next record gets
 	Stream string   `json:"stream,omitempty"` // that has the damaged records
 	Limit  int64    `json:"limit,omitempty"`  // that was exceeded
-	Pinned []string `json:"pinned,omitempty"` // streams to be trimmed for more room
+	Pinned []string `json:"pinned,omitempty"` // streams to trim in order to free space
 
 	Failed []wire.FailedCondition `json:"failed,omitempty"` // every condition that has refused a commit
 	Parts  []wire.PartReceipt     `json:"parts,omitempty"`  // of a commit that is accepted, and not known to be durable
 
-	Leader string `json:"leader,omitempty"` // the address of the machine of a pair that takes changes
+	Leader string `json:"leader,omitempty"` // the address of the pair's leader
 
-	Why     string `json:"why,omitempty"`     // the part of the detail that the other fields do not tell
-	Used    int64  `json:"used,omitempty"`    // bytes that a full store takes
-	Budget  int64  `json:"budget,omitempty"`  // bytes that it may take
-	Backlog int64  `json:"backlog,omitempty"` // bytes that wait to be compressed, if it takes no more because of them
+	Why     string `json:"why,omitempty"`     // the part of Detail that no other field contains
+	Used    int64  `json:"used,omitempty"`    // bytes that a full store uses
+	Budget  int64  `json:"budget,omitempty"`  // bytes that it may use
+	Backlog int64  `json:"backlog,omitempty"` // bytes awaiting compression, if they are why the store is full
 	File    string `json:"file,omitempty"`    // that is damaged
 	Offset  int64  `json:"offset,omitempty"`  // of the damage in it
 
@@ -67,45 +66,51 @@ type kind struct {
 
 // kinds are tried from the top. Those of the store answer as the table in docs/go/blocking.md says: a test compares them.
 var kinds = []kind{
-	{"unsettled", 500, aof.ErrUnsettled, false, "The records were accepted, and it is not known whether they are durable", "Do not send them again: read the end of the stream to see whether they are there."},
-	{"would-block", 503, aof.ErrWouldBlock, true, "There is no room yet", "Send the request again later: nothing happened."},
-	{"closing", 503, aof.ErrClosed, true, "The server is being stopped", "Send the request again: its successor takes it. Nothing happened."},
-	{"locked", 503, aof.ErrLocked, true, "Another program has the store", "Send the request again when that has ended."},
-	{"stale", 503, aof.ErrStale, true, "The store has moved on meanwhile", "Send the request again."},
-	{"unavailable", 503, aof.ErrUnavailable, true, "The bucket does not answer", "Send the request again later. Nothing is lost, and newer records can be read."},
-	{"fenced", 503, aof.ErrFenced, false, "The bucket belongs to another store", "Somebody has to find out which store it is to belong to."},
-	{"not-local", 404, aof.ErrNotLocal, false, "The records are only in the bucket", "Read them without asking for local ones only."},
-	{"full", 507, aof.ErrFull, true, "The store is full", "Trim or delete streams, or give the store more room. Nothing happened."},
-	{"read-only", 503, aof.ErrReadOnly, false, "The store takes no changes", "Somebody has to look at its disk. Reading works."},
-	{"mismatch", 412, aof.ErrMismatch, false, "The next record is another one", "Read the records from the expected one on, decide again, and append with the new next."},
-	{"diverged", 409, aof.ErrDiverged, false, "The cursor is from another history of the stream", "Think over what was made of the records up to it, then begin anew."},
-	{"not-found", 404, aof.ErrNotFound, false, "There is no such stream or record", "Look at its name. Streams are made with PUT, or by appending with create=true."},
-	{"exists", 409, aof.ErrExists, false, "There is a stream of this name", "Use it, or choose another name."},
-	{"invalid", 400, aof.ErrInvalid, false, "The request cannot be right", "Correct it."},
-	{"too-large", 413, aof.ErrTooLarge, false, "This is too large", "Split it: it never fits."},
-	{"trimmed", 410, aof.ErrTrimmed, false, "The records have been trimmed", "Begin with the oldest that is left, which is first."},
-	{"corrupt", 500, aof.ErrCorrupt, false, "Records are damaged", "The range is first to last; go on behind it. aof verify shows all damage."},
+	{"unsettled", 500, aof.ErrUnsettled, false, "The records were accepted, " +
+		"but may not be durable", "Do not resend them yet. Read the end of the stream to check whether they were stored."},
+	{"would-block", 503, aof.ErrWouldBlock, true, "There is no space yet", "Nothing was changed. Retry later."},
+	{"closing", 503, aof.ErrClosed, true, "The server is shutting down", "Nothing was changed. Retry shortly."},
+	{"locked", 503, aof.ErrLocked, true, "Another program has the store open", "Retry after that program exits."},
+	{"stale", 503, aof.ErrStale, true, "The store changed during the request", "Retry the request."},
+	{"unavailable", 503, aof.ErrUnavailable, true, "The bucket is unavailable", "Retry later. Nothing is lost, " +
+		"and newer records can still be read."},
+	{"fenced", 503, aof.ErrFenced, false, "The bucket belongs to another store", "Decide which store should own it."},
+	{"not-local", 404, aof.ErrNotLocal, false, "The records are only in the bucket", "Allow reads from the bucket."},
+	{"full", 507, aof.ErrFull, true, "The store is full", "Nothing was changed. Trim or delete streams, or add space."},
+	{"read-only", 503, aof.ErrReadOnly, false, "The store is read-only", "Check the server's disk. Reads still work."},
+	{"mismatch", 412, aof.ErrMismatch, false, "The next sequence number is not the expected one", "Read the records " +
+		"that you missed, then retry with the new expect_next if the append still applies."},
+	{"diverged", 409, aof.ErrDiverged, false, "The stream's history has diverged from the cursor", "Review any state " +
+		"derived from the records up to the cursor, then start reading again."},
+	{"not-found", 404, aof.ErrNotFound, false, "There is no such stream or record", "Check the name. " +
+		"To create a stream, use PUT, or append with create=true."},
+	{"exists", 409, aof.ErrExists, false, "The stream already exists", "Use it, or choose another name."},
+	{"invalid", 400, aof.ErrInvalid, false, "The request is invalid", "Correct it as the detail field describes."},
+	{"too-large", 413, aof.ErrTooLarge, false, "The request is too large", "Split it into smaller requests."},
+	{"trimmed", 410, aof.ErrTrimmed, false, "The records have been trimmed", "Resume at the seq in the field first."},
+	{"corrupt", 500, aof.ErrCorrupt, false, "Records are damaged", "The fields first and last give the damaged range; " +
+		"resume after it. Run aof verify to list all damage."},
 	{"version", 500, aof.ErrVersion, false, "The store was written by a newer version", "Use that version, or a later one."},
-	{"busy", 503, context.DeadlineExceeded, true, "The server has too much to do", "Send the request again later: nothing happened."},
-	{"gone", 503, context.Canceled, true, "The client has gone", "Nobody reads this."},
+	{"busy", 503, context.DeadlineExceeded, true, "The server is overloaded", "Nothing was changed. Retry later."},
+	{"gone", 503, context.Canceled, true, "The client disconnected", "No action is needed."},
 
 	{
-		"not-yet", 202, nil, false, "The records are durable here, and not known to be in the bucket",
-		"Do not append them again: GET /v1/streams/NAME/records/SEQ/bucket goes on waiting.",
+		"not-yet", 202, nil, false, "The records are durable on the server, but may not be in the bucket yet",
+		"Do not append them again. To keep waiting, use GET /v1/streams/NAME/records/SEQ/bucket.",
 	},
 	{
-		"not-leader", 503, nil, true, "This machine of the pair does not lead",
-		"Send the request to the other machine, or again later. Nothing happened.",
+		"not-leader", 503, nil, true, "This machine is not the leader",
+		"Nothing was changed. Send the request to the other machine, or retry later.",
 	},
-	{"starting", 503, nil, true, "The server is being started", "Send the request again shortly."},
-	{"token", 401, nil, false, "A token is needed", "Send the header Authorization: Bearer SECRET. aof token create makes one."},
-	{"forbidden", 403, nil, false, "The token may not do this", "Use one that has the missing right."},
-	{"no-route", 404, nil, false, "There is nothing at this path", "Look at it."},
-	{"method", 405, nil, false, "The path does not take this method", "The header Allow names those that it takes."},
-	{"slow", 408, nil, true, "The client sent nothing for too long", "Send the request again: nothing happened."},
-	{"media-type", 415, nil, false, "The records would not be stored as they are meant", "Send them in another form."},
-	{"host", 421, nil, false, "The server does not answer under this name", "Use the address that it was started with."},
-	{"internal", 500, nil, false, "Something went wrong on the server", "Its log says what."},
+	{"starting", 503, nil, true, "The server is starting", "Retry shortly."},
+	{"token", 401, nil, false, "A token is required", "Send Authorization: Bearer SECRET. See aof token create."},
+	{"forbidden", 403, nil, false, "The token lacks a permission", "Use a token that has the permission."},
+	{"no-route", 404, nil, false, "There is no such route", "Check the path."},
+	{"method", 405, nil, false, "The method is not allowed", "The Allow header lists the supported methods."},
+	{"slow", 408, nil, true, "The request body timed out", "Nothing was changed. Retry the request."},
+	{"media-type", 415, nil, false, "The media type or encoding is not supported", "Use another format."},
+	{"host", 421, nil, false, "The host name is not allowed", "Use the address that the server listens on."},
+	{"internal", 500, nil, false, "An internal error occurred", "See the server's log for details."},
 }
 
 func kindNamed(name string) *kind {
@@ -133,7 +138,7 @@ func problem(name, format string, args ...any) *Problem {
 	return &Problem{Title: k.title, Status: k.status, Detail: fmt.Sprintf(format, args...), Kind: k.name, Retry: k.retry}
 }
 
-// NewProblem returns a problem of one of the kinds in docs/reference/http.md, for an Options.Allow that refuses with another answer than 401.
+// NewProblem returns a problem of a kind in docs/reference/http.md, so that Options.Allow can choose the status.
 func NewProblem(kind, format string, args ...any) *Problem { return problem(kind, format, args...) }
 
 // limited is a problem with a limit, which it names.
@@ -143,7 +148,7 @@ func limited(limit int64, format string, args ...any) *Problem {
 	return p
 }
 
-// ProblemOf returns what a client should be told about an error of package aof, for handlers of your own. Its Type is empty.
+// ProblemOf converts an error from package aof to a Problem, for use in your own handlers. Its Type is empty.
 func ProblemOf(err error) *Problem {
 	var p *Problem
 	if errors.As(err, &p) {
@@ -290,9 +295,10 @@ func (c *call) explain() error {
 			if k.retry {
 				retry = "yes"
 			}
-			text := fmt.Sprintf("%s (%s, HTTP status %d)\n\n%s.\n%s\n\nMay the same request be sent again later: %s.\n", k.title, k.name, k.status, k.title, k.do, retry)
+			text := fmt.Sprintf("%s (%s, HTTP status %d)\n\n%s.\n%s\n\nSafe to retry: %s.\n", k.title, k.name, k.status, k.title,
+				k.do, retry)
 			return c.send(http.StatusOK, "text/plain; charset=utf-8", []byte(text))
 		}
 	}
-	return problem("no-route", "no kind of problem is called %.40q", c.name)
+	return problem("no-route", "unknown problem kind %.40q", c.name)
 }

@@ -16,14 +16,14 @@ func (c *call) parseQuery() error {
 	}
 	query, err := url.ParseQuery(c.r.URL.RawQuery)
 	if err != nil {
-		return problem("invalid", "the parameters behind the ? cannot be read: %v", err)
+		return problem("invalid", "the query string is malformed: %v", err)
 	}
 	for name, values := range query {
 		switch {
 		case !slices.Contains(c.route.params, name) && len(c.route.params) == 0:
-			return problem("invalid", "there is no parameter %.40q here, nor any other", name)
+			return problem("invalid", "there is no parameter %.40q here: this route accepts none", name)
 		case !slices.Contains(c.route.params, name):
-			return problem("invalid", "there is no parameter %.40q here: there are %s", name, strings.Join(c.route.params, ", "))
+			return problem("invalid", "there is no parameter %.40q here: use %s", name, strings.Join(c.route.params, ", "))
 		case len(values) > 1 && !repeats(name):
 			return problem("invalid", "the parameter %s is given %d times", name, len(values))
 		}
@@ -46,7 +46,7 @@ func (c *call) flag(name string) (bool, error) {
 	case "false", "0", "no":
 		return false, nil
 	default:
-		return false, problem("invalid", "%s is true or false, not %.40q", name, value)
+		return false, problem("invalid", "%s must be true or false, not %.40q", name, value)
 	}
 }
 
@@ -57,7 +57,7 @@ func (c *call) number(name string, least uint64) (n uint64, given bool, err erro
 	}
 	value := c.query.Get(name)
 	if n, err = strconv.ParseUint(strings.TrimSpace(value), 10, 64); err != nil || n < least {
-		return 0, true, problem("invalid", "%s is a whole number from %d on, not %.40q", name, least, value)
+		return 0, true, problem("invalid", "%s must be an integer of at least %d, not %.40q", name, least, value)
 	}
 	return n, true, nil
 }
@@ -70,7 +70,8 @@ func (c *call) moment(name string) (t time.Time, given bool, err error) {
 	value := c.query.Get(name)
 	// A plus sign that was typed as it is arrives as a space.
 	if t, err = parseMoment(strings.ReplaceAll(value, " ", "+"), time.Now()); err != nil {
-		return t, true, problem("invalid", "%s is a time such as 2026-11-23T14:30:00Z, a date such as 2026-11-23, or how long ago, such as 90m, 36h or 7d, not %.40q", name, value)
+		return t, true, problem("invalid",
+			"%s must be a time (2026-11-23T14:30:00Z), a date (2026-11-23) or an age (90m, 36h, 7d), not %.40q", name, value)
 	}
 	return t, true, nil
 }

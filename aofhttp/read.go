@@ -373,7 +373,7 @@ func (c *call) askRead() (ask readAsk, err error) {
 		return ask, err
 	}
 	if c.query.Has("wait") && (ask.follow || ask.all) {
-		return ask, problem("invalid", "wait is for a page, and goes neither with follow nor with limit=all")
+		return ask, problem("invalid", "wait cannot be used with follow or limit=all")
 	}
 	return ask, c.askPart(&ask)
 }
@@ -387,10 +387,11 @@ func askWait(c *call, usual time.Duration) (wait time.Duration, err error) {
 	if seconds, err := strconv.ParseUint(value, 10, 16); err == nil {
 		wait = time.Duration(seconds) * time.Second
 	} else if wait, err = time.ParseDuration(value); err != nil || wait < 0 {
-		return 0, problem("invalid", "wait is how long to wait for a record, such as 20s, not %.40q", value)
+		return 0, problem("invalid", "wait must be a duration such as 20s, not %.40q", value)
 	}
 	if wait > longestWait {
-		return 0, problem("invalid", "wait is at most %s, because proxies give up soon after; ask again", longestWait)
+		return 0, problem("invalid", "wait must be at most %s, to stay within proxy timeouts; poll again instead",
+			longestWait)
 	}
 	return wait, nil
 }
@@ -424,7 +425,7 @@ func (c *call) askBegin(ask *readAsk) error {
 	}
 	after, name := c.query.Get("after"), "after"
 	if after == "" && c.query.Has("after") {
-		return problem("invalid", "after is empty: leave it out to begin with the oldest record")
+		return problem("invalid", "after is empty: omit it to start at the oldest record")
 	}
 	if id := c.r.Header.Get("Last-Event-ID"); id != "" { // a browser that comes back sends the address of the beginning too
 		after, name, given = id, "the header Last-Event-ID", nil
@@ -437,7 +438,7 @@ func (c *call) askBegin(ask *readAsk) error {
 		}
 	}
 	if len(given) > 1 {
-		return problem("invalid", "%s exclude each other", strings.Join(given, " and "))
+		return problem("invalid", "%s cannot be used together", strings.Join(given, " and "))
 	}
 	switch {
 	case !own || ask.FromTime.IsZero():

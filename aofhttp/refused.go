@@ -106,7 +106,7 @@ func (rs *refused) oftenLocked(now time.Time) (often checkup.Refused) {
 // noteRefusal takes down whether the request was let in, and warns when clients begin to be kept out.
 func (c *call) noteRefusal(stream string, err error) {
 	if c.h.refused.note(c, stream, err) {
-		c.h.o.Logger.LogAttrs(c.ctx(), slog.LevelWarn, "a client is refused again and again, and what it sends does not arrive",
+		c.h.o.Logger.LogAttrs(c.ctx(), slog.LevelWarn, "a client is repeatedly refused, so its records are not stored",
 			slog.String("from", c.r.RemoteAddr), slog.String("error", err.Error()))
 	}
 }

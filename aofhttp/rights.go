@@ -10,20 +10,20 @@ import (
 	"time"
 )
 
-// Right is what a caller may do. Each is for a stream, but for Metrics, Watch and Admin, which are for the store.
+// Right is a permission. Metrics, Watch and Admin apply to the whole store, and the others to a stream.
 type Right uint8
 
-// The rights.
+// The permissions.
 const (
-	List    Right = iota + 1 // see that there is a stream
-	Read                     // its records
-	Append                   // records to it
-	Create                   // it
-	Trim                     // records from it, and set its limits
-	Delete                   // it
-	Metrics                  // read them
-	Admin                    // change how the store keeps its records, and all that Watch gives
-	Watch                    // see how the store is, and what it does
+	List    Right = iota + 1 // see that a stream exists
+	Read                     // read its records
+	Append                   // append records to it
+	Create                   // create it
+	Trim                     // trim it, and set its retention limits
+	Delete                   // delete it
+	Metrics                  // read the metrics
+	Admin                    // run maintenance operations; includes Watch
+	Watch                    // see the store's status and events
 )
 
 var rightNames = [...]string{List: "list", Read: "read", Append: "append", Create: "create", Trim: "trim", Delete: "delete", Metrics: "metrics", Admin: "admin", Watch: "watch"}
@@ -31,7 +31,7 @@ var rightNames = [...]string{List: "list", Read: "read", Append: "append", Creat
 // ofStore reports whether the right is for the store and not for a stream.
 func (r Right) ofStore() bool { return r == Metrics || r == Admin || r == Watch }
 
-// String is the right in one word, as a Grant has it.
+// String returns the name of the permission, as used in a Grant.
 func (r Right) String() string {
 	if int(r) < len(rightNames) && r != 0 {
 		return rightNames[r]
@@ -39,26 +39,26 @@ func (r Right) String() string {
 	return fmt.Sprintf("right %d", uint8(r))
 }
 
-// Caller is who sent a request.
+// Caller is the authenticated sender of a request.
 type Caller struct {
 	Name string // for logs; callers of one name share the limits on requests and memory
-	// May reports whether the caller has a right. The stream is "" for the rights on the store.
+	// May reports whether the caller has a permission. The stream is "" for store-wide permissions.
 	May func(right Right, stream string) bool
-	// Hint, if set, is added to the answer when a right is missing.
+	// Hint, if set, returns text to add to the response when a permission is missing.
 	Hint func(right Right, stream string) string
 }
 
-// Everybody is an Options.Allow for handlers that something else protects: whoever reaches them may do everything.
+// Everybody is an Options.Allow that grants every permission. Use it only if access is restricted by other means.
 func Everybody(*http.Request) (Caller, error) {
 	return Caller{Name: "everybody", May: func(Right, string) bool { return true }}, nil
 }
 
-// Grant is a right for streams: those of one name, or with a "*" at its end those whose names begin so. "read:orders",
-// "append:logs.*" and "list:*" are grants in text. "metrics", "watch" and "admin" name no stream, and "all" is every right for every stream.
+// Grant gives a permission for one stream, or for a prefix that ends in "*". Examples are "read:orders",
+// "append:logs.*" and "list:*". "metrics", "watch" and "admin" take no stream, and "all" grants everything.
 type Grant struct {
-	Right  Right // 0 is every right
+	Right  Right // 0 means every permission
 	Stream string
-	Prefix bool // Stream is only the beginning of the names
+	Prefix bool // Stream is a prefix
 }
 
 // ParseGrant reads a grant from its text.
@@ -70,14 +70,16 @@ func ParseGrant(text string) (Grant, error) {
 	right := Right(max(0, slices.Index(rightNames[:], word)))
 	switch {
 	case word == "" || right == 0:
-		return Grant{}, fmt.Errorf("%q is no grant: the rights are %s, and all", text, strings.Join(rightNames[1:], ", "))
+		return Grant{}, fmt.Errorf("invalid grant %q: the permissions are %s, and all", text,
+			strings.Join(rightNames[1:], ", "))
 	case right.ofStore():
 		if named {
-			return Grant{}, fmt.Errorf("%q is no grant: %s is for the whole store, and names no stream", text, word)
+			return Grant{}, fmt.Errorf("invalid grant %q: %s applies to the whole store and takes no stream name", text, word)
 		}
 		return Grant{Right: right}, nil
 	case !named || stream == "":
-		return Grant{}, fmt.Errorf("%q is no grant: it does not say for which streams. %s:orders is for one, %s:logs.* for those whose names begin so, %s:* for all", text, word, word, word)
+		return Grant{}, fmt.Errorf("invalid grant %q: it names no streams. Use %s:orders for one stream, "+
+			"%s:logs.* for a prefix, or %s:* for all", text, word, word, word)
 	}
 	stream, prefix := strings.CutSuffix(stream, "*")
 	return Grant{Right: right, Stream: stream, Prefix: prefix}, nil
@@ -96,7 +98,7 @@ func (g Grant) String() string {
 	return g.Right.String() + ":" + g.Stream
 }
 
-// Covers reports whether the grant gives a right for a stream.
+// Covers reports whether the grant gives a permission for a stream.
 func (g Grant) Covers(right Right, stream string) bool {
 	switch {
 	case g.Right == 0:
@@ -111,18 +113,18 @@ func (g Grant) Covers(right Right, stream string) bool {
 	return g.Stream == stream
 }
 
-// Token is what lets a caller in. The secret itself is not kept: it is random, so that its hash does not give it away.
+// Token authenticates a caller. Only a hash of its random secret is kept.
 type Token struct {
 	Name    string
 	Hash    [sha256.Size]byte // of the secret
-	Expires time.Time         // the zero Time is never
+	Expires time.Time         // the zero Time means never
 	Allow   []Grant
 }
 
-// Tokens are those that a handler accepts, in the header "Authorization: Bearer SECRET". They do not change once they are used.
+// Tokens is an immutable set of tokens, which clients present in the header "Authorization: Bearer SECRET".
 type Tokens struct{ byHash map[[sha256.Size]byte]*Token }
 
-// NewTokens returns the set of some tokens.
+// NewTokens returns a set of the given tokens.
 func NewTokens(tokens []Token) *Tokens {
 	t := &Tokens{byHash: make(map[[sha256.Size]byte]*Token, len(tokens))}
 	for i := range tokens {
@@ -131,7 +133,7 @@ func NewTokens(tokens []Token) *Tokens {
 	return t
 }
 
-// Allow is an Options.Allow. The secret is looked up by its hash, so that the time which that takes says nothing about other secrets.
+// Allow is an Options.Allow. It looks the secret up by hash, so its timing reveals nothing about other secrets.
 func (t *Tokens) Allow(r *http.Request) (Caller, error) {
 	header := r.Header.Get("Authorization")
 	if header == "" {
@@ -139,17 +141,17 @@ func (t *Tokens) Allow(r *http.Request) (Caller, error) {
 	}
 	scheme, secret, _ := strings.Cut(header, " ")
 	if !strings.EqualFold(scheme, "Bearer") {
-		return Caller{}, errors.New("the header Authorization has to be: Bearer SECRET")
+		return Caller{}, errors.New("the Authorization header must have the form Bearer SECRET")
 	}
 	secret = strings.TrimSpace(secret)
 	token := t.byHash[sha256.Sum256([]byte(secret))]
 	switch {
 	case secret == "":
-		return Caller{}, errors.New("the token is empty: the header Authorization has nothing behind Bearer")
+		return Caller{}, errors.New("the token is empty: the Authorization header has nothing after Bearer")
 	case token == nil:
 		return Caller{}, errors.New("the server does not know this token")
 	case !token.Expires.IsZero() && !time.Now().Before(token.Expires):
-		return Caller{}, fmt.Errorf("the token %q has expired at %s", token.Name, token.Expires.UTC().Format(time.RFC3339))
+		return Caller{}, fmt.Errorf("the token %q expired at %s", token.Name, token.Expires.UTC().Format(time.RFC3339))
 	}
 	return Caller{Name: token.Name, May: token.may}, nil
 }
@@ -179,7 +181,7 @@ func unknownCaller(err error) error {
 
 func forbidden(right Right, stream string) *Problem {
 	if stream == "" {
-		return problem("forbidden", "this needs the right %q", right)
+		return problem("forbidden", "this requires the permission %q", right)
 	}
-	return problem("forbidden", "this needs the right %q for stream %q", right, stream)
+	return problem("forbidden", "this requires the permission %q for stream %q", right, stream)
 }

@@ -82,11 +82,11 @@ var routes = prepared([]route{
 	{method: http.MethodPost, pattern: "/v1/store/retention", right: Admin, audited: true, serve: (*call).expire},
 })
 
-// Route is one thing that a Handler can be asked for.
+// Route describes one endpoint of a Handler.
 type Route struct {
 	Method string
 	Path   string   // {stream}, {seq} and {kind} stand for any segment
-	Right  Right    // that is needed; 0 is none
+	Right  Right    // the required permission; 0 means none
 	Params []string // of the query
 }
 
@@ -128,7 +128,7 @@ func (c *call) find() error {
 			methods = append(methods, http.MethodHead)
 		}
 		c.w.Header().Set("Allow", strings.Join(methods, ", "))
-		return problem("method", "%s does not take %s, but %s", path, c.r.Method, strings.Join(methods, ", "))
+		return problem("method", "%s does not support %s; use %s", path, c.r.Method, strings.Join(methods, ", "))
 	}
 	return problem("no-route", "there is nothing at %.200q; records are at /v1/streams/NAME/records", path)
 }
@@ -156,7 +156,7 @@ func (c *call) names(parts []string) (err error) {
 		case "{seq}":
 			var n uint64
 			if n, err = strconv.ParseUint(parts[i], 10, 64); err != nil || n == 0 {
-				return problem("invalid", "%.40q is no seq: the first record is 1", parts[i])
+				return problem("invalid", "%.40q is not a valid sequence number: they start at 1", parts[i])
 			}
 			c.seq = aof.Seq(n)
 		}
@@ -167,9 +167,9 @@ func (c *call) names(parts []string) (err error) {
 	return nil
 }
 
-// PathName returns the name of a stream as it stands in a path. Most names are percent-encoded. Those that proxies, browsers or
-// routers would change are "~" and the unpadded base64url of their bytes: names with a slash, a backslash, a percent sign or a control
-// character, "." and "..", and names that begin with "~".
+// PathName encodes a stream name for use in a URL path. Most names are percent-encoded. A name that a proxy, browser or
+// router might alter becomes "~" followed by its unpadded base64url. That applies to ".", "..", names that begin with
+// "~", and names that contain a slash, backslash, percent sign or control character.
 func PathName(name string) string { return wire.PathName(name) }
 
 // parseName reads what PathName returned, or what people type.
@@ -177,15 +177,15 @@ func parseName(part string) (name string, err error) {
 	if coded, is := strings.CutPrefix(part, "~"); is {
 		b, err := base64.RawURLEncoding.Strict().DecodeString(coded)
 		if err != nil {
-			return "", problem("invalid", "%.300q is no name of a stream: behind ~ stands the unpadded base64url of the name", part)
+			return "", problem("invalid", "invalid stream name %.300q: ~ must be followed by unpadded base64url", part)
 		}
 		name = string(b)
 	} else {
 		if name, err = url.PathUnescape(part); err != nil {
-			return "", problem("invalid", "%.300q is no name of a stream: %v", part, err)
+			return "", problem("invalid", "invalid stream name %.300q: %v", part, err)
 		}
 		if name != "" && !wire.Travels(name) {
-			return "", problem("invalid", "the name %.300q can be changed on its way to the server; write it as %s in the path", name, PathName(name))
+			return "", problem("invalid", "proxies may alter the name %.300q; write it as %s in the path", name, PathName(name))
 		}
 	}
 	if why := wire.CheckName(name); why != "" {

@@ -52,7 +52,7 @@ func (c *call) askPart(ask *readAsk) error {
 	case err != nil:
 		return err
 	case given && (ask.form != formLines || ask.all || ask.follow):
-		return problem("invalid", "cut is for a page in lines of JSON")
+		return problem("invalid", "cut applies only to a single page in NDJSON format")
 	}
 	ask.cut = int(min(cut, pageBytes))
 	own, err := c.flag("event_time")
@@ -64,11 +64,11 @@ func (c *call) askPart(ask *readAsk) error {
 	case !c.query.Has("contains") && !own:
 		return nil
 	case c.query.Has("contains") && text == "" || len(text) > mostText:
-		return problem("invalid", "contains is a text of 1 to %d bytes", mostText)
+		return problem("invalid", "contains must be 1 to %d bytes long", mostText)
 	case ask.follow || ask.all || ask.wait > 0:
-		return problem("invalid", "contains and event_time are for a page, and go neither with follow nor with wait or limit=all")
+		return problem("invalid", "contains and event_time cannot be used with follow, wait or limit=all")
 	case own && ask.search.since.IsZero() && ask.until.IsZero():
-		return problem("invalid", "event_time says by which times since and until go, and needs one of them")
+		return problem("invalid", "event_time requires since or until")
 	}
 	s := &ask.search
 	s.on, s.text, s.until = true, logline.NewFinder(text), time.Now().Add(searchTime)

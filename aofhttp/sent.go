@@ -52,7 +52,7 @@ func decodeCounted(c *call, text []byte, v any) error {
 		err = json.Unmarshal(text, v)
 	}
 	if err != nil {
-		return problem("invalid", "the body cannot be read as JSON for this: %.300v", err)
+		return problem("invalid", "the body is not valid JSON for this route: %.300v", err)
 	}
 	return nil
 }

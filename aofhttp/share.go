@@ -57,7 +57,7 @@ func (a *allowance) enter(c *call, weight int, limited bool) error {
 		s.gate, s.backlog.turn = make(chan struct{}, 1), make(chan struct{}, 1)
 		a.shares[s.name] = s
 	} else if limited && s.requests+weight > a.requests {
-		p := problem("busy", "%q has %d requests at the same time, and others need some too", s.name, s.requests)
+		p := problem("busy", "%q has reached its limit of %d concurrent requests", s.name, s.requests)
 		p.Limit = int64(a.requests)
 		return p
 	}

@@ -245,7 +245,7 @@ func (c *call) readAll() error {
 	}
 	var names []string
 	if c.query.Has("names") && json.Unmarshal([]byte(c.query.Get("names")), &names) != nil {
-		return problem("invalid", `names is a JSON array of names such as ["orders","web*"], not %.100q`, c.query.Get("names"))
+		return problem("invalid", `names must be a JSON array such as ["orders","web*"], not %.100q`, c.query.Get("names"))
 	}
 	return c.readFrom(allStreams{c, c.query.Get("prefix"), names, ask.keepGoing, ask.InBucket, ask.sieve()}, &ask)
 }
@@ -257,12 +257,12 @@ func (c *call) askAfter(ask *readAsk, name, after string) (err error) {
 			return nil
 		}
 		if _, wrong := aof.ParsePosition(after); wrong == nil {
-			return problem("invalid", "%s is the cursor of several streams: go on with it at /v1/records", name)
+			return problem("invalid", "%s is a multi-stream cursor: use it with /v1/records", name)
 		}
 	} else if ask.among, err = aof.ParsePosition(after); err == nil {
 		return nil
 	} else if _, wrong := aof.ParseCursor(after); wrong == nil {
-		return problem("invalid", "%s is the cursor of one stream, and this is about several", name)
+		return problem("invalid", "%s is a single-stream cursor, but this route reads several streams", name)
 	}
-	return problem("invalid", "%s is no cursor: %.100q", name, after)
+	return problem("invalid", "%s is not a valid cursor: %.100q", name, after)
 }

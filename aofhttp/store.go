@@ -32,8 +32,8 @@ func (c *call) describeStore() error {
 	return c.answer(http.StatusOK, &now)
 }
 
-// Findings has every kind of finding of GET /v1/store, and whether there is one of it now. It does not ask the bucket.
-// On a server with senders, it may wait up to a second for their cursors.
+// Findings maps each kind of health check to whether it currently reports a problem. It does not contact the bucket. On
+// a server with senders, it may wait up to a second for their cursors.
 func (h *Handler) Findings() map[string]bool {
 	all := map[string]bool{}
 	for _, kind := range checkup.Kinds {
@@ -142,7 +142,7 @@ func (c *call) pageAsk() (after uint64, limit int, err error) {
 	case err != nil:
 		return 0, 0, err
 	case n > mostList:
-		p := problem("invalid", "limit is at most %d; go on with after=ID", mostList)
+		p := problem("invalid", "limit must be at most %d; use after=ID for the next page", mostList)
 		p.Limit = mostList
 		return 0, 0, p
 	case !given:
@@ -201,7 +201,7 @@ func (c *call) places() error {
 	case err != nil:
 		return err
 	case cells > mostCells:
-		p := problem("invalid", "cells is at most %d; ask for a part of the stream with from and to", mostCells)
+		p := problem("invalid", "cells must be at most %d; use from and to for more detail", mostCells)
 		p.Limit = mostCells
 		return p
 	case !given:

@@ -27,7 +27,7 @@ func (c *call) list() error {
 		return err
 	}
 	if limit > mostList {
-		p := problem("invalid", "limit is at most %d; go on with after=NAME", mostList)
+		p := problem("invalid", "limit must be at most %d; use after=NAME for the next page", mostList)
 		p.Limit = mostList
 		return p
 	}
@@ -40,7 +40,7 @@ func (c *call) list() error {
 	}
 	for _, name := range []string{"contains", "skip"} {
 		if c.query.Has(name) {
-			return problem("invalid", "%s goes only with sort; a list by name goes on with after=NAME", name)
+			return problem("invalid", "%s requires sort; to page through a list by name, use after=NAME", name)
 		}
 	}
 	page := streamsPage{Streams: []described{}}
@@ -159,7 +159,7 @@ func (c *call) delete() error {
 		return err
 	}
 	if has := st.Info().ID; given && uint64(has) != id {
-		return problem("not-found", "stream %q has the id %d by now, and not %d", c.name, has, id)
+		return problem("not-found", "stream %q now has the id %d, not %d", c.name, has, id)
 	}
 	if err := st.Delete(c.ctx()); err != nil {
 		return err
@@ -178,7 +178,7 @@ func (c *call) trim() error {
 		return err
 	}
 	if ask.Before == 0 {
-		return problem("invalid", `say before which record to trim: {"before":101} keeps 101 and what follows`)
+		return problem("invalid", `before is required: {"before":101} keeps record 101 and all later records`)
 	}
 	st, err := changedStream(c)
 	if err != nil {
@@ -259,7 +259,7 @@ func (c *call) settings(v any) error {
 		return err
 	}
 	if len(b) > smallBody {
-		return limited(smallBody, "the body of this request has at most %d bytes", smallBody)
+		return limited(smallBody, "the body of this request must not exceed %d bytes", smallBody)
 	}
 	if len(bytes.TrimSpace(b)) == 0 {
 		return nil
@@ -267,7 +267,7 @@ func (c *call) settings(v any) error {
 	dec := json.NewDecoder(bytes.NewReader(b))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
-		return problem("invalid", "the body cannot be read as JSON for this: %v", err)
+		return problem("invalid", "the body is not valid JSON for this route: %v", err)
 	}
 	return behindJSON(dec)
 }

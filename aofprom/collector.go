@@ -1,5 +1,5 @@
-// Package aofprom publishes the numbers of an open store for Prometheus. It hides how those of [aof.Stats] become
-// metrics, and keeps their number small: no value of a label comes from whoever appends or reads.
+// Package aofprom exports the metrics of an open store to Prometheus. It hides how [aof.Stats] maps to metrics, and
+// keeps cardinality low: no label value comes from a writer or a reader.
 //
 //	prometheus.MustRegister(aofprom.New(store, nil))
 //
@@ -19,19 +19,18 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-// MostStreams is how many streams have metrics of their own at most.
+// MostStreams is the maximum number of streams with per-stream metrics.
 const MostStreams = 200
 
 // Options configure a collector.
 type Options struct {
-	// Streams selects the streams that have metrics of their own: names, and prefixes that end in *. Without any, the
-	// number of series does not depend on the streams. The first MostStreams by name are shown, and aof_streams_not_shown
-	// counts the rest.
+	// Streams selects the streams with per-stream metrics, by name or by a prefix that ends in *. The first MostStreams
+	// by name are exported, and aof_streams_not_shown counts the rest. By default there are no per-stream series.
 	Streams []string
 }
 
-// New returns a collector of the store's numbers. A nil o selects no streams. The collector never waits for the disk,
-// except to learn the sizes of selected streams, has the bucket asked every two minutes at most whether it is there, and may be used until the store is closed, and after that.
+// New returns a collector of the store's metrics; o may be nil. The collector waits for the disk only to get the sizes
+// of selected streams, checks the bucket at most every two minutes, and remains usable after the store is closed.
 func New(store *aof.Store, o *Options) prometheus.Collector {
 	c := &collector{store: store}
 	if o != nil {
@@ -83,10 +82,12 @@ func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 }
 
 var (
-	streamNext      = prometheus.NewDesc("aof_stream_next_seq", "The seq that the next record of the stream will get.", []string{"stream"}, nil)
-	streamFirst     = prometheus.NewDesc("aof_stream_first_seq", "The oldest record of the stream, or the next one if there is none.", []string{"stream"}, nil)
-	streamBytes     = prometheus.NewDesc("aof_stream_bytes", "Size of the stream's records before compression, each counted once.", []string{"stream"}, nil)
-	streamsNotShown = prometheus.NewDesc("aof_streams_not_shown", "Selected streams that have no metrics of their own, because there are too many.", nil, nil)
+	streamNext = prometheus.NewDesc("aof_stream_next_seq", "Sequence number of the stream's next record.",
+		[]string{"stream"}, nil)
+	streamFirst = prometheus.NewDesc("aof_stream_first_seq", "Sequence number of the oldest record (the next, if empty).",
+		[]string{"stream"}, nil)
+	streamBytes     = prometheus.NewDesc("aof_stream_bytes", "Uncompressed size of the stream.", []string{"stream"}, nil)
+	streamsNotShown = prometheus.NewDesc("aof_streams_not_shown", "Selected streams omitted as too many.", nil, nil)
 )
 
 // streams collects the metrics of the selected streams.

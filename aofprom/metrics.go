@@ -81,28 +81,32 @@ var numbers = []number{
 	counter("aof_appends_total", "Batches accepted.", func(s *state) uint64 { return s.Appends }),
 	counter("aof_appended_records_total", "Records accepted.", func(s *state) uint64 { return s.Records }),
 	counter("aof_appended_bytes_total", "Size of the frames accepted.", func(s *state) uint64 { return s.Bytes }),
-	counter("aof_rounds_total", "Groups of frames written together.", func(s *state) uint64 { return s.Rounds }),
-	counter("aof_syncs_total", "Syncs of hot files for those groups.", func(s *state) uint64 { return s.Syncs }),
-	counter("aof_write_failures_total", "Hot files that are not used any more because a write or sync failed.", func(s *state) uint64 { return s.Poisoned }),
+	counter("aof_rounds_total", "Group commits written.", func(s *state) uint64 { return s.Rounds }),
+	counter("aof_syncs_total", "Fsyncs of journal files.", func(s *state) uint64 { return s.Syncs }),
+	counter("aof_write_failures_total", "Journal files abandoned after a failed write or fsync.",
+		func(s *state) uint64 { return s.Poisoned }),
 	counter("aof_expired_records_total", "Records trimmed because of the limits of their streams.", func(s *state) uint64 { return s.Expired }),
-	counter("aof_expired_bytes_total", "Size of those records.", func(s *state) uint64 { return uint64(s.ExpiredBytes) }),
-	by("kind", "aof_would_block_total", "Calls that could not go on at once, by what was missing.", prometheus.CounterValue, func(s *state, put put) {
-		for kind, n := range s.WouldBlock {
-			put(float64(n), kind.String())
-		}
-	}),
-	by("step", "aof_file_steps_total", "What was done with files, packs and objects.", prometheus.CounterValue, func(s *state, put put) {
-		put(float64(s.Prepared), "prepare")
-		put(float64(s.Sealed), "seal")
-		put(float64(s.Cut), "cut")
-		put(float64(s.Recycled), "recycle")
-		put(float64(s.Merged), "merge")
-		put(float64(s.Dropped), "drop")
-		put(float64(s.Uploaded), "upload")
-		put(float64(s.Evicted), "evict")
-		put(float64(s.Hydrated), "hydrate")
-		put(float64(s.Erased), "erase")
-	}),
+	counter("aof_expired_bytes_total", "Bytes trimmed by retention.",
+		func(s *state) uint64 { return uint64(s.ExpiredBytes) }),
+	by("kind", "aof_would_block_total", "Calls that met backpressure or had to wait, by cause.", prometheus.CounterValue,
+		func(s *state, put put) {
+			for kind, n := range s.WouldBlock {
+				put(float64(n), kind.String())
+			}
+		}),
+	by("step", "aof_file_steps_total", "Background operations completed.", prometheus.CounterValue,
+		func(s *state, put put) {
+			put(float64(s.Prepared), "prepare")
+			put(float64(s.Sealed), "seal")
+			put(float64(s.Cut), "cut")
+			put(float64(s.Recycled), "recycle")
+			put(float64(s.Merged), "merge")
+			put(float64(s.Dropped), "drop")
+			put(float64(s.Uploaded), "upload")
+			put(float64(s.Evicted), "evict")
+			put(float64(s.Hydrated), "hydrate")
+			put(float64(s.Erased), "erase")
+		}),
 	by("event", "aof_events_total", "Events of the store, by their kind.", prometheus.CounterValue, func(s *state, put put) {
 		for _, kind := range events {
 			put(float64(s.Events[kind]), string(kind))
@@ -111,37 +115,44 @@ var numbers = []number{
 
 	gauge("aof_streams", "Streams.", func(s *state) float64 { return float64(s.Streams) }),
 	gauge("aof_unflushed_bytes", "Size of the frames that are accepted and not durable yet.", func(s *state) float64 { return float64(s.Unflushed) }),
-	gauge("aof_appends_waiting", "Appends that wait for room.", func(s *state) float64 { return float64(s.Waiting) }),
+	gauge("aof_appends_waiting", "Appends waiting for space.", func(s *state) float64 { return float64(s.Waiting) }),
 	gauge("aof_read_only", "1 if the store accepts no appends until it is opened again.", func(s *state) float64 { return truth(errors.Is(s.writable, aof.ErrReadOnly)) }),
-	gauge("aof_full", "1 if there is no room for appends, and nothing that the store does will make some.", func(s *state) float64 { return truth(errors.Is(s.writable, aof.ErrFull)) }),
-	gauge("aof_damage", "Ranges of records, files and objects that somebody has found damaged, and that still are.", func(s *state) float64 { return float64(s.Damage) }),
-	gauge("aof_retention_held", "1 if so much became due by age at once that somebody has to confirm it.", func(s *state) float64 { return truth(s.RetentionHeld != nil) }),
+	gauge("aof_full", "1 if the store is full and cannot free space automatically.",
+		func(s *state) float64 { return truth(errors.Is(s.writable, aof.ErrFull)) }),
+	gauge("aof_damage", "Record ranges, files and objects known to be damaged.",
+		func(s *state) float64 { return float64(s.Damage) }),
+	gauge("aof_retention_held", "1 if an unusually large expiry by age awaits confirmation.",
+		func(s *state) float64 { return truth(s.RetentionHeld != nil) }),
 	gauge("aof_only_here_records", "Records that would be lost with the disk: all, or those that the bucket lacks.", func(s *state) float64 { return float64(s.OnlyHere.Records) }),
-	gauge("aof_only_here_bytes", "Size of those records before compression.", func(s *state) float64 { return float64(s.OnlyHere.Bytes) }),
-	gauge("aof_only_here_seconds", "Age of the oldest of them.", func(s *state) float64 { return s.OnlyHere.Oldest.Seconds() }),
+	gauge("aof_only_here_bytes", "Uncompressed size of the upload backlog.",
+		func(s *state) float64 { return float64(s.OnlyHere.Bytes) }),
+	gauge("aof_only_here_seconds", "Age of the oldest record not yet uploaded.",
+		func(s *state) float64 { return s.OnlyHere.Oldest.Seconds() }),
 	withBucket("aof_bucket_bytes", "Size of the packs in the bucket. Absent without one.", func(s *state) float64 { return float64(s.ColdBytes) }),
-	withBucket("aof_upload_blocked", "1 if something keeps packs from being uploaded, or uploaded ones from being evicted. Absent without a bucket.", func(s *state) float64 { return truth(s.UploadErr != nil) }),
-	inPair("aof_pair_leads", "1 if this machine leads, and its lease holds.",
+	withBucket("aof_upload_blocked", "1 if uploads or evictions are blocked. Absent without a bucket.",
+		func(s *state) float64 { return truth(s.UploadErr != nil) }),
+	inPair("aof_pair_leads", "1 if this machine is the leader and its lease is valid.",
 		func(p *wire.Pair) float64 { return truth(p.Role == wire.RoleLeads) }),
-	inPair("aof_pair_lease_left_seconds", "How long the lease of this machine still holds; 0 on a follower.",
+	inPair("aof_pair_lease_left_seconds", "Time until the lease expires; 0 on a follower.",
 		func(p *wire.Pair) float64 { return p.LeftSeconds }),
-	inPair("aof_pair_followers", "Machines that could take over from this one; 0 on a follower.",
+	inPair("aof_pair_followers", "Followers that are ready to take over; 0 on a follower.",
 		func(p *wire.Pair) (n float64) {
 			for _, f := range p.Followers {
 				n += truth(f.Trouble() == "")
 			}
 			return n
 		}),
-	inPair("aof_pair_behind_seconds", "Since when this machine may lack records that the bucket has; 0 on a leader.",
+	inPair("aof_pair_behind_seconds", "Replication lag behind the bucket; 0 on the leader.",
 		func(p *wire.Pair) float64 { return p.BehindSeconds }),
 	by("tier", "aof_disk_bytes", "Disk space taken by packs (warm), and by everything else (hot).", prometheus.GaugeValue, func(s *state, put put) {
 		put(float64(s.HotBytes), "hot")
 		put(float64(s.WarmBytes), "warm")
 	}),
-	by("tier", "aof_disk_needed_bytes", "The part of it with records that are nowhere else. The rest is freed when its room is needed.", prometheus.GaugeValue, func(s *state, put put) {
-		put(float64(s.HotNeeded), "hot")
-		put(float64(s.WarmNeeded), "warm")
-	}),
+	by("tier", "aof_disk_needed_bytes", "Disk space that holds the only copy of records, and so cannot be freed.",
+		prometheus.GaugeValue, func(s *state, put put) {
+			put(float64(s.HotNeeded), "hot")
+			put(float64(s.WarmNeeded), "warm")
+		}),
 	by("tier", "aof_disk_budget_bytes", "Disk space that may be taken. Absent without a budget.", prometheus.GaugeValue, func(s *state, put put) {
 		if s.HotBudget > 0 {
 			put(float64(s.HotBudget), "hot")
@@ -153,23 +164,31 @@ var numbers = []number{
 	by("queue", "aof_queue_length", "Files, packs and objects that wait for background work.", prometheus.GaugeValue, func(s *state, put put) {
 		eachQueue(&s.Queues, func(name string, q *aof.Queue) { put(float64(q.Waiting), name) })
 	}),
-	by("queue", "aof_queue_oldest_seconds", "How long the next of them has been waiting.", prometheus.GaugeValue, func(s *state, put put) {
-		eachQueue(&s.Queues, func(name string, q *aof.Queue) { put(q.Oldest.Seconds(), name) })
-	}),
+	by("queue", "aof_queue_oldest_seconds", "How long the next job in the queue has waited.", prometheus.GaugeValue,
+		func(s *state, put put) {
+			eachQueue(&s.Queues, func(name string, q *aof.Queue) { put(q.Oldest.Seconds(), name) })
+		}),
 }
 
 var distributions = []distribution{
 	{prometheus.NewDesc("aof_append_seconds", "Durable appends and waits for durability, from call to return.", nil, nil), seconds, func(s *state, put putHistogram) { put(s.AppendTime) }},
-	{prometheus.NewDesc("aof_write_seconds", "Writes of a group of frames.", nil, nil), seconds, func(s *state, put putHistogram) { put(s.WriteTime) }},
-	{prometheus.NewDesc("aof_sync_seconds", "Syncs of a group of frames.", nil, nil), seconds, func(s *state, put putHistogram) { put(s.SyncTime) }},
+	{
+		prometheus.NewDesc("aof_write_seconds", "Write latency of a group commit.", nil, nil),
+		seconds, func(s *state, put putHistogram) { put(s.WriteTime) },
+	},
+	{
+		prometheus.NewDesc("aof_sync_seconds", "Fsync latency of a group commit.", nil, nil),
+		seconds, func(s *state, put putHistogram) { put(s.SyncTime) },
+	},
 	{prometheus.NewDesc("aof_round_bytes", "Size of the groups of frames.", nil, nil), bytes, func(s *state, put putHistogram) { put(s.RoundBytes) }},
-	{prometheus.NewDesc("aof_wait_seconds", "Appends that waited for room, by what they waited for last.", []string{"kind"}, nil), seconds, func(s *state, put putHistogram) {
+	{prometheus.NewDesc("aof_wait_seconds", "Time that appends waited for space, by last cause.", []string{"kind"},
+		nil), seconds, func(s *state, put putHistogram) {
 		put(s.AdmissionTime, aof.BlockAdmission.String())
 		put(s.RolloverTime, aof.BlockRollover.String())
 		put(s.FlushTime, aof.BlockFlush.String())
 	}},
 	{
-		prometheus.NewDesc("aof_pause_seconds", "Pauses that slowed appends down because room ran short.", nil, nil),
+		prometheus.NewDesc("aof_pause_seconds", "Pauses imposed on appends as backpressure.", nil, nil),
 		seconds, func(s *state, put putHistogram) { put(s.PauseTime) },
 	},
 	{prometheus.NewDesc("aof_step_seconds", "How long the work on one file, pack or snapshot took.", []string{"step"}, nil), seconds, func(s *state, put putHistogram) {
@@ -182,7 +201,8 @@ var distributions = []distribution{
 		put(s.UploadTime, "upload")
 		put(s.HydrateTime, "hydrate")
 	}},
-	{prometheus.NewDesc("aof_queue_seconds", "How long it took until work was done that had become due.", []string{"queue"}, nil), seconds, func(s *state, put putHistogram) {
+	{prometheus.NewDesc("aof_queue_seconds", "Time from queueing a job to completing it.", []string{"queue"},
+		nil), seconds, func(s *state, put putHistogram) {
 		eachQueue(&s.Queues, func(name string, q *aof.Queue) { put(q.Time, name) })
 	}},
 }

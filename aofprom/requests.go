@@ -8,18 +8,20 @@ import (
 	"github.com/aof2/aof/aofhttp"
 )
 
-// Requests returns a collector of what a handler has answered, and of what its page says is wrong. Its labels are routes, codes and kinds, and never what a client sent.
+// Requests returns a collector of a handler's requests and health checks. No label value comes from a client.
 func Requests(h *aofhttp.Handler) prometheus.Collector { return requests{h} }
 
 type requests struct{ h *aofhttp.Handler }
 
 var (
-	requestsTotal = prometheus.NewDesc("aof_http_requests_total", "Requests answered.", []string{"method", "route", "code"}, nil)
-	requestTime   = distribution{
-		desc: prometheus.NewDesc("aof_http_request_seconds", "How long requests took, except those that follow a stream.", []string{"method", "route", "code"}, nil), unit: seconds,
+	requestsTotal = prometheus.NewDesc("aof_http_requests_total", "Requests served.",
+		[]string{"method", "route", "code"}, nil)
+	requestTime = distribution{
+		desc: prometheus.NewDesc("aof_http_request_seconds", "Request duration, excluding live reads.",
+			[]string{"method", "route", "code"}, nil), unit: seconds,
 	}
-	liveReads = prometheus.NewDesc("aof_http_live_reads", "Requests that follow a stream or wait for its next record.", nil, nil)
-	findings  = prometheus.NewDesc("aof_finding", "1 if the page of the store names a problem of this kind.", []string{"kind"}, nil)
+	liveReads = prometheus.NewDesc("aof_http_live_reads", "Live reads and long polls in progress.", nil, nil)
+	findings  = prometheus.NewDesc("aof_finding", "1 if this health check reports a problem.", []string{"kind"}, nil)
 )
 
 // Describe implements prometheus.Collector.

@@ -1,10 +1,9 @@
-// Package tokenfile lets into a program what `aof token create` made: it reads the file of the tokens, and notices within seconds when that has
-// changed.
+// Package tokenfile authenticates requests with the tokens that `aof token create` writes to a file.
 //
 //	tokens, err := tokenfile.Open(filepath.Join(dir, tokenfile.Name), nil)
 //	h, err := aofhttp.New(store, aofhttp.Options{Allow: tokens.Allow})
 //
-// It hides the form of the file, and that the file has only hashes of the secrets.
+// It hides the file's format, which holds only hashes of the secrets, and picks up changes within seconds.
 package tokenfile
 
 import (
@@ -38,16 +37,16 @@ const (
 	FirstName = "first.token" // the secret of the first one
 )
 
-// Options say what the tokens of a File are good for. The zero value is useful.
+// Options configure a File. The zero value is valid.
 type Options struct {
-	// RemoteAdmin lets the rights trim, delete and admin count too. Without it, nothing can be removed with a token: those rights count only on
-	// the socket of aofhttp.ServeLocal.
+	// RemoteAdmin enables the trim, delete and admin permissions of tokens. Without it, those operations are available
+	// only on the socket of aofhttp.ServeLocal.
 	RemoteAdmin bool
-	// Logger hears when the file cannot be read. Then what it said before goes on. nil logs nothing.
+	// Logger, if set, receives audit lines and read errors. After a read error, the previous tokens remain in effect.
 	Logger *slog.Logger
 }
 
-// File is the tokens in a file as they are now. Any number of goroutines may use it. Nothing has to be closed.
+// File holds the current tokens of a token file. It is safe for concurrent use, and need not be closed.
 type File struct {
 	o      Options
 	tokens *reload.Value[*aofhttp.Tokens]
@@ -57,7 +56,7 @@ type File struct {
 	digest string  // of these
 }
 
-// Open reads a file of tokens. One that does not exist lets nobody in until it does.
+// Open reads a token file. While the file does not exist, every request is refused.
 func Open(path string, o *Options) (*File, error) {
 	f := &File{}
 	if o != nil {
@@ -65,7 +64,7 @@ func Open(path string, o *Options) (*File, error) {
 	}
 	say := func(err error) {
 		if f.o.Logger != nil {
-			f.o.Logger.Error("the tokens cannot be read, and what the file said before goes on", "error", err)
+			f.o.Logger.Error("the tokens cannot be read; the previous tokens remain in effect", "error", err)
 		}
 	}
 	var err error
@@ -116,7 +115,7 @@ func (t *Token) says() string {
 	return text
 }
 
-// Reload reads the file now. Without it, a new token is noticed when it is used, and any other change within some seconds.
+// Reload rereads the file now. Otherwise, a new token is detected on first use, and other changes within seconds.
 func (f *File) Reload() { f.tokens.Reload() }
 
 // Digest is an aof.Options.AccessDigest. It changes with the secrets, rights and expiry times of the tokens, but not
@@ -154,7 +153,7 @@ func (f *File) Allow(r *http.Request) (aofhttp.Caller, error) {
 	caller.May = func(right aofhttp.Right, stream string) bool { return !removes(right) && may(right, stream) }
 	caller.Hint = func(right aofhttp.Right, stream string) string {
 		if removes(right) && may(right, stream) { // else it is the token that lacks it
-			return ", which counts only on the socket in the store's directory, or if the server was started with --remote-admin"
+			return ", which applies only on the store's local socket, or if the server was started with --remote-admin"
 		}
 		return ""
 	}
@@ -189,7 +188,7 @@ func (f *File) read(path string) (*aofhttp.Tokens, error) {
 // mostTokensBytes is the size of the largest file of tokens: room for ten thousand.
 const mostTokensBytes = 4 << 20
 
-// Token is a token as its file has it. The secret is not there.
+// Token is an entry of a token file. It does not contain the secret.
 type Token struct {
 	Name    string    `toml:"name" json:"name"`
 	SHA256  string    `toml:"sha256" json:"-"`
@@ -202,14 +201,14 @@ type file struct {
 	Token []Token `toml:"token"`
 }
 
-// Read returns the tokens in a file, and none where there is no file.
+// Read returns the tokens in a file, or none if the file does not exist.
 func Read(path string) ([]Token, error) {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err == nil && info.Size() > mostTokensBytes {
-		return nil, fmt.Errorf("%s has %d bytes, and is no file of tokens", path, info.Size())
+		return nil, fmt.Errorf("%s has %d bytes, which is too large for a token file", path, info.Size())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the tokens: %w", err)
@@ -262,13 +261,13 @@ func (t *Token) parse() (aofhttp.Token, error) {
 	return parsed, nil
 }
 
-// ErrExists says that there is a token of that name.
-var ErrExists = errors.New("there is a token of this name")
+// ErrExists reports that a token with that name already exists.
+var ErrExists = errors.New("a token with this name already exists")
 
-// ErrMissing says that there is no token of that name.
-var ErrMissing = errors.New("there is no token of this name")
+// ErrMissing reports that there is no token with that name.
+var ErrMissing = errors.New("there is no token with this name")
 
-// Create adds a token to a file, and returns its secret, which is nowhere else.
+// Create adds a token to a file and returns its secret, which is not stored.
 func Create(path string, t Token) (secret string, err error) {
 	secret = newSecret()
 	hash := sha256.Sum256([]byte(secret))
@@ -284,7 +283,7 @@ func Create(path string, t Token) (secret string, err error) {
 	})
 }
 
-// Change changes what stands in a file about a token: its name, its rights, and until when it counts. Its secret stays.
+// Change modifies a token's name, permissions or expiry time. Its secret stays the same.
 func Change(path, name string, change func(*Token)) error {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return ErrMissing // and nothing is made to look into
@@ -329,7 +328,7 @@ func newSecret() string {
 	return "aof_" + base64.RawURLEncoding.EncodeToString(b[:])
 }
 
-// Keep writes what a file of tokens had into another one, as for a backup that is to be served. If there is one at path, that stays.
+// Keep writes content as the token file at path, for example in a backup. An existing file is left unchanged.
 func Keep(path string, content []byte) error {
 	return fsys.Edit(path, func(old []byte) ([]byte, error) {
 		if old != nil {
@@ -359,8 +358,8 @@ func edit(path string, change func([]Token) ([]Token, error)) error {
 	})
 }
 
-// First makes sure that somebody can get in: where there is no file of tokens, it makes one with a token for everything, and writes the secret
-// into a file in dir that only the owner may read. It returns the path of that, or "" if there were tokens.
+// First creates the token file if it does not exist, with one token that has every permission. It writes the secret to
+// a file in dir that only the owner can read, and returns that file's path, or "" if there were tokens already.
 func First(dir, path string) (secret string, err error) {
 	if _, err := os.Lstat(path); err == nil {
 		return "", nil

@@ -18,35 +18,37 @@ func (s *State) notUploading() *wire.Finding {
 	if err == nil || errors.Is(s.Writable, aof.ErrFull) { // then it is the reason of that
 		return nil
 	}
-	f := &wire.Finding{Kind: "not-uploading", What: "The bucket cannot be used: nothing is uploaded.", Why: bucketReason(err), Runbook: "The upload backlog is growing"}
+	f := &wire.Finding{Kind: "not-uploading", Why: bucketReason(err), Runbook: "The upload backlog is growing"}
+	f.What = "Uploads have stopped: the bucket is unavailable."
 	if refusesPuts(err) {
-		f.What = "The bucket refuses what is written to it: nothing is uploaded."
+		f.What = "Uploads have stopped: the bucket rejects writes."
 	} else if seen := s.Stats.BucketSeen; !seen.IsZero() {
-		f.Why += ". It last answered " + lasting(s.Now.Sub(seen)) + " ago"
+		f.Why += ". It last responded " + lasting(s.Now.Sub(seen)) + " ago"
 	}
 	switch advice := object.Advice(err); {
 	case errors.Is(err, aof.ErrFenced):
 		f.Kind, f.Urgent, f.Runbook = "fenced", true, "A copy of the store was used"
-		f.Do = "Find out which store is to keep the bucket. If it is this one, `aof upload --adopt` takes it back."
+		f.Do = "Decide which store should own the bucket. If it is this one, run `aof upload --adopt`."
 		if s.Backup {
-			f.What = s.isBackup() + ": nothing is uploaded."
-			f.Do = "If it was started by mistake, stop it, and start the store. Only if that is lost for good, `aof upload --adopt` gives its bucket to this one."
+			f.What = s.isBackup() + ", so nothing is uploaded."
+			f.Do = "If it was started by mistake, stop it and start the original store. " +
+				"Only if the original is permanently lost, run `aof upload --adopt` to give its bucket to this copy."
 		}
 	case isGone(err):
-		f.What = "The bucket is not there: nothing is uploaded."
-		f.Do = "Perhaps it is not mounted, was renamed or was emptied. Once it is back as it was, the store goes on by itself. " +
-			"If another disk or directory is to stay in its place, restart the server, and then run `aof upload --adopt`."
+		f.What = "Uploads have stopped: the bucket is missing."
+		f.Do = "Check whether it was unmounted, renamed or emptied. Uploads resume once it is back unchanged. " +
+			"If another disk or directory has replaced it permanently, restart the server and run `aof upload --adopt`."
 		f.Runbook = "The bucket is lost or has a new owner"
 	case advice != "":
 		f.Do = sentence(advice) + " "
 		if !errors.Is(err, syscall.EROFS) && !isLimit(err) { // the probe writes from a shell, and a few bytes
-			f.Do += "`aof probe` with the URL of the bucket tries all that is needed. "
+			f.Do += "Run `aof probe BUCKET_URL` to test every required operation. "
 		}
-		f.Do += "The store goes on by itself."
+		f.Do += "Uploads resume automatically."
 	case errors.Is(err, aof.ErrUnavailable):
-		f.Do = "Look whether its server runs and can be reached from here: `aof probe` with the URL of the bucket says what it answers. The store goes on by itself."
+		f.Do = "Check with `aof probe BUCKET_URL` that the bucket is reachable. Uploads resume automatically."
 	default:
-		f.Do = "Run `aof probe` with the URL of the bucket: it says what the bucket refuses, and what to allow."
+		f.Do = "Run `aof probe BUCKET_URL` to see which operations fail and which permissions they need."
 	}
 	if lacksManifest(err) {
 		f.Do = "If the bucket is a directory, check first that its disk is mounted: " +
@@ -88,16 +90,17 @@ func (s *State) unable() *wire.Finding {
 	if err := s.Stats.UploadErr; err != nil && !refusesPuts(err) || s.follows() { // stuck tells of a follower
 		return nil
 	}
+	const retries, clears = "The store retries automatically.", "This warning clears on the next success, or in an hour."
 	for _, one := range []struct {
 		err        error
 		what, ends string
 	}{
-		{s.Stats.ReadErr, "Reading from the bucket fails: readers do not get records that are only there.", "This message ends with the next read that succeeds, or after an hour."},
-		{s.Stats.EraseErr, "The bucket deletes nothing: trimmed and deleted records stay there.", "The store goes on by itself."},
-		{s.Stats.ListErr, "Listing the bucket fails: it is not known whether it has every object.", "This message ends with the next list that succeeds, or after an hour."},
+		{s.Stats.ReadErr, "Reads from the bucket fail: records that are only in the bucket are unavailable.", clears},
+		{s.Stats.EraseErr, "Deletions from the bucket fail: trimmed and deleted records remain there.", retries},
+		{s.Stats.ListErr, "Listing the bucket fails: missing objects cannot be detected.", clears},
 	} {
 		if one.err != nil {
-			advice := cmp.Or(object.Advice(one.err), "run `aof probe` with the URL of the bucket: it says what that answers")
+			advice := cmp.Or(object.Advice(one.err), "run `aof probe BUCKET_URL` to see how the bucket responds")
 			return &wire.Finding{Kind: "bucket", What: one.what, Why: bucketReason(one.err), Do: sentence(advice) + " " + one.ends, Runbook: "The upload backlog is growing"}
 		}
 	}

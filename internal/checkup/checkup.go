@@ -107,12 +107,13 @@ func (s *State) readOnly() *wire.Finding {
 		return nil
 	}
 	f := &wire.Finding{
-		Kind: "read-only", Urgent: true, What: "Appends fail: the store takes no changes any more.", Why: Reason(s.Writable),
-		Do: "Records can still be read. Look at the system log for errors of the disk, then restart the program.", Runbook: "Appends fail: read-only",
+		Kind: "read-only", Urgent: true, What: "Appends fail: the store is read-only.", Why: Reason(s.Writable),
+		Do:      "Records can still be read. Check the system log for disk errors, then restart the program.",
+		Runbook: "Appends fail: read-only",
 	}
 	if s.Hidden {
-		f.What = "Appends fail, and nothing is uploaded: damage may hide records, and a restart does not help."
-		f.Do = "Save what is intact first: `aof backup DIR --all`, where DIR is on another disk. The runbook says how to go on from there."
+		f.What = "Appends and uploads have stopped because damage may hide records. A restart does not help."
+		f.Do = "First copy the intact records to another disk with `aof backup DIR --all`. Then follow the runbook."
 		if !s.Stats.Bucket {
 			f.Do = strings.Replace(f.Do, " --all", "", 1)
 		}
@@ -121,12 +122,14 @@ func (s *State) readOnly() *wire.Finding {
 }
 
 func (s *State) alone() *wire.Finding {
-	if !s.Stats.Bucket || s.Stats.UploadErr != nil || s.Hidden || s.Stats.OnlyHere.Oldest < longAlone {
+	here := s.Stats.OnlyHere
+	if !s.Stats.Bucket || s.Stats.UploadErr != nil || s.Hidden || here.Oldest < longAlone {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "only-here", What: fmt.Sprintf("%d records are on this disk alone, the oldest for %s.", s.Stats.OnlyHere.Records, lasting(s.Stats.OnlyHere.Oldest)),
-		Do: "`aof upload` puts them into the bucket at once. With `upload_every` among its settings, `aof serve` does that by itself.", Runbook: "The upload backlog is growing",
+		Kind: "only-here", Runbook: "The upload backlog is growing",
+		What: fmt.Sprintf("%d records are not yet uploaded; the oldest has waited %s.", here.Records, lasting(here.Oldest)),
+		Do:   "Run `aof upload` to upload them now, or set `upload_every` so that `aof serve` uploads regularly.",
 	}
 }
 
@@ -136,16 +139,16 @@ func (s *State) held() *wire.Finding {
 		return nil
 	}
 	until := h.Until.UTC().Format(minute)
-	goes := fmt.Sprintf("They are removed without anybody confirming it from %s on, which is in %s.", until, lasting(h.Until.Sub(s.Now)))
+	goes := fmt.Sprintf("They will be removed without confirmation at %s, in %s.", until, lasting(h.Until.Sub(s.Now)))
 	if s.Manual {
-		goes = fmt.Sprintf("They stay until somebody confirms that they may go, or until this program applies the limits after %s.", until)
+		goes = fmt.Sprintf("They are kept until you confirm, or until the program applies retention after %s.", until)
 	}
 	return &wire.Finding{
-		Kind: "held", What: fmt.Sprintf("%d records are older than their limit of %s. %s", h.Records, human.Age(h.MaxAge), goes),
-		Why: "So many became due at once that the limit may be mistyped, or the clock wrong; or this is a backup.",
-		Do: "To keep them, set another limit before that: `aof retention set` for a stream, or `retention_age` in aof.toml and a restart. " +
-			"If the limit and the clock are right, `aof retention run --confirm` removes them now.",
-		Runbook: "Old records are not removed",
+		What: fmt.Sprintf("%d records are older than their limit of %s. %s", h.Records, human.Age(h.MaxAge), goes),
+		Why:  "So many expired at once that the limit or the clock may be wrong, or this may be a backup.",
+		Do: "To keep them, change the limit first: run `aof retention set` for a stream, or set `retention_age` in " +
+			"aof.toml and restart. If the limit and the clock are correct, `aof retention run --confirm` removes them now.",
+		Kind: "held", Runbook: "Old records are not removed",
 	}
 }
 
@@ -162,8 +165,8 @@ func (s *State) slow() *wire.Finding {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "slow", What: "The disk is slow: in the last ten minutes, one sync of a hundred took longer than 250 ms.",
-		Do: "`iostat -x 1` shows whether another program uses the disk.", Runbook: "Syncs are slow",
+		Kind: "slow", What: "The disk is slow: p99 fsync latency exceeded 250 ms in the last ten minutes.",
+		Do: "Run `iostat -x 1` to see whether another program is using the disk.", Runbook: "Syncs are slow",
 	}
 }
 
@@ -173,17 +176,18 @@ func (s *State) backup() *wire.Finding {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "backup", What: s.isBackup() + ".", Why: "What the store got later is not here, and what is appended here does not get there",
-		Do:      "If it was started by mistake, stop it, and start the store. If it is to be the store from now on, `aof retention run --confirm` says so: limits by age apply then.",
-		Runbook: "A copy of the store was used",
+		Kind: "backup", What: s.isBackup() + ".", Runbook: "A copy of the store was used",
+		Why: "It lacks the original store's later records, and records appended here do not reach the original",
+		Do: "If it was started by mistake, stop it and start the original store. To use it as the store from now on, " +
+			"run `aof retention run --confirm`, which also enables retention by age.",
 	}
 }
 
 func (s *State) isBackup() string {
 	if s.Ended.IsZero() {
-		return "This is a backup, and not the store"
+		return "This is a backup, not the original store"
 	}
-	return fmt.Sprintf("This is a backup with records up to %s, and not the store", s.Ended.UTC().Format(minute))
+	return fmt.Sprintf("This is a backup with records up to %s, not the original store", s.Ended.UTC().Format(minute))
 }
 
 // unchecked keeps "All is well" from being said of what was not looked at.
@@ -191,13 +195,13 @@ func (s *State) unchecked() *wire.Finding {
 	switch seen := s.Stats.BucketSeen; {
 	case s.DiskErr != nil:
 		return &wire.Finding{
-			Kind: "unchecked", What: "The disk does not say how full it is.", Why: Plain(s.DiskErr),
-			Do: "Look at it with `df`, and at the system log for errors of the disk.", Runbook: "Appends fail: full",
+			Kind: "unchecked", What: "The free disk space cannot be determined.", Why: Plain(s.DiskErr),
+			Do: "Check the disk with `df`, and the system log for disk errors.", Runbook: "Appends fail: full",
 		}
 	case s.Awaited && s.Stats.UploadErr == nil && s.Now.Sub(seen) > latelyIs:
 		return &wire.Finding{
-			Kind: "unchecked", What: "The bucket has not answered yet: it is not known whether it is there.",
-			Do: "Look again in a minute. By then it has answered, or the reason is known.", Runbook: "The upload backlog is growing",
+			Kind: "unchecked", What: "The bucket has not responded yet, so its state is unknown.",
+			Do: "Run `aof status` in a minute to see the result.", Runbook: "The upload backlog is growing",
 		}
 	}
 	return nil

@@ -26,11 +26,11 @@ const renewal = 7 * 24 * time.Hour
 func Certificate(leaf *x509.Certificate, now time.Time) (what string, barred bool) {
 	switch {
 	case now.After(leaf.NotAfter):
-		return "the certificate has expired, and clients refuse it", true
+		return "the certificate has expired, so clients reject it", true
 	case now.Before(leaf.NotBefore):
-		return "the certificate is not valid yet, and clients refuse it", true
+		return "the certificate is not valid yet, so clients reject it", true
 	case now.Add(min(renewal, leaf.NotAfter.Sub(leaf.NotBefore)/5)).After(leaf.NotAfter): // some live for a few days only
-		return "the certificate expires soon, and clients will refuse it", false
+		return "the certificate expires soon, and clients will then reject it", false
 	}
 	return "", false
 }
@@ -45,15 +45,15 @@ func (s *State) certified() *wire.Finding {
 		return nil
 	case !barred && s.Distrust != nil:
 		return &wire.Finding{
-			Kind: "certificate", Urgent: !s.appended(), What: "Clients refuse the certificate, and send nothing.", Why: s.Distrust.Error(),
-			Do:      "It has to be for the name that they connect to, and they have to trust it: `SSL_CERT_FILE` names one of your own there.",
-			Runbook: "Clients are refused",
+			Kind: "certificate", Urgent: !s.appended(), Runbook: "Clients are refused",
+			What: "Clients reject the certificate and cannot connect.", Why: s.Distrust.Error(),
+			Do: "It must match the host name that clients use, and they must trust it. For a private CA, set `SSL_CERT_FILE`.",
 		}
 	}
 	return &wire.Finding{
 		Kind: "certificate", Urgent: barred, What: sentence(what),
 		Why: fmt.Sprintf("It is valid from %s to %s.", s.Certificate.NotBefore.UTC().Format(minute), s.Certificate.NotAfter.UTC().Format(minute)),
-		Do:  "Put a new one in the place of its files. The server reads it by itself within seconds.", Runbook: "Clients are refused",
+		Do:  "Replace the certificate files. The server reloads them within seconds.", Runbook: "Clients are refused",
 	}
 }
 
@@ -67,22 +67,22 @@ func (s *State) refused() *wire.Finding {
 	if r.Tokens == 0 {
 		return nil
 	}
-	what := "A client is refused again and again, and what it sends does not arrive."
+	what := "A client is repeatedly refused, so its records are not stored."
 	why := r.Why
-	do := "Most likely its token is mistyped, revoked or expired: `aof token list` shows those that there are, and `aof token create` makes a new one. " +
-		"After a restore, put `tokens.toml` back from where you keep it."
+	do := "Its token is probably mistyped, revoked or expired. Check with `aof token list`, " +
+		"or create a new one with `aof token create`. After a restore, copy your saved `tokens.toml` back."
 	if r.Stream != "" {
-		what = fmt.Sprintf("A client with the token %q may not write to %q, and what it sends does not arrive.", r.Token, r.Stream)
+		what = fmt.Sprintf("The token %q may not write to %q, so its client's records are not stored.", r.Token, r.Stream)
 		why = fmt.Sprintf("The token %q is refused: %s", r.Token, r.Why)
-		do = "If the client has the wrong token or stream, put that right. Otherwise give the token the right, with `aof token change NAME --allow GRANT`. " +
-			"Name the grants that it is to keep too: `aof token list` shows them."
+		do = "Correct the client's token or stream, or add the permission with `aof token change NAME --allow GRANT`. " +
+			"Repeat the token's existing grants in that command; `aof token list` shows them."
 	}
 	if r.Tokens > 1 {
-		what = fmt.Sprintf("Clients with %d tokens are refused again and again, and what they send does not arrive.", r.Tokens)
+		what = fmt.Sprintf("Clients with %d tokens are repeatedly refused, so their records are not stored.", r.Tokens)
 	}
 	return &wire.Finding{
 		Kind: "refused", What: what, Why: fmt.Sprintf("%s. The last request came from %s, %s ago.", why, r.From, lasting(s.Now.Sub(r.Last))),
 		Urgent: !s.appended(), Runbook: "Clients are refused",
-		Do: do + " This message ends when these tokens get in, or an hour after their last refusal.",
+		Do: do + " This warning clears when these tokens are accepted, or an hour after their last refusal.",
 	}
 }

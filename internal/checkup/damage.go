@@ -35,7 +35,7 @@ func (s *State) damaged() *wire.Finding {
 		return nil // it is what makes the store read-only
 	}
 	f := ofDamage(worst)
-	f.Why = fmt.Sprintf("%s, met %s ago", plain(worst.Problem), lasting(s.Now.Sub(worst.Met)))
+	f.Why = fmt.Sprintf("%s, detected %s ago", plain(worst.Problem), lasting(s.Now.Sub(worst.Met)))
 	if worst.File != "" {
 		f.Why = worst.File + ": " + f.Why
 	}
@@ -46,29 +46,30 @@ func (s *State) damaged() *wire.Finding {
 }
 
 func ofDamage(d *aof.KnownDamage) *wire.Finding {
-	f := &wire.Finding{Kind: "damage", Urgent: true, What: "The disk gave wrong bytes", Runbook: "Verify reports damage"}
+	f := &wire.Finding{Kind: "damage", Urgent: true, What: "Data on the disk is damaged", Runbook: "Verify reports damage"}
 	if strings.HasPrefix(d.File, "packs/") {
-		f.What = "The bucket lacks an object, or gave wrong bytes"
+		f.What = "An object in the bucket is missing or damaged"
 	} else if d.File == "" && d.First != 0 {
 		f.What = "No copy of some records is left on the disk or in the bucket"
 	}
 	switch {
 	case d.Write:
-		f.What, f.Runbook = "The disk refused a write.", "Appends fail: read-only"
-		f.Do = "Every acknowledged record is there, and appends went on in another file. Look at the system log for errors of the disk."
+		f.What, f.Runbook = "A write to the disk failed.", "Appends fail: read-only"
+		f.Do = "No acknowledged record was lost, and appends continued in another file. Check the system log for disk errors."
 	case d.Spared:
 		f.Urgent, f.What = false, f.What+". No record is lost: all have another copy."
-		f.Do = "Look at the system log for errors of the disk. `aof verify` reads everything, and ends this message if all is whole again."
+		f.Do = "Check the system log for disk errors. Then run `aof verify`, which clears this warning if all data is intact."
 	case d.Unverified:
 		f.What += ". The only other copy is in the bucket, and has not been verified."
-		f.Do = "Make sure that the bucket is reachable and mounted. `aof verify` names the streams, and " +
-			"`aof hydrate STREAM` repairs them from the bucket. If that fails, use `aof mend BACKUP`."
+		f.Do = "Make sure that the bucket is reachable and mounted. Run `aof verify` to list the damaged streams, " +
+			"and `aof hydrate STREAM` to repair them from the bucket. If that fails, use `aof repair BACKUP`."
 	default:
 		if d.First != 0 {
 			f.What += fmt.Sprintf(": %s of %q cannot be read", records(d.First, d.Last), d.Stream)
 		}
 		f.What += "."
-		f.Do = "All other records can be read: do not go back to a backup. `aof mend BACKUP` takes these from one, and `aof verify` names all that is damaged."
+		f.Do = "All other records can be read, so do not revert to a backup. " +
+			"Run `aof repair BACKUP` to copy the damaged records from a backup, and `aof verify` to list all damage."
 	}
 	return f
 }

@@ -19,7 +19,7 @@ func (f *forecast) String() string {
 	if f.lately {
 		as = "two minutes"
 	}
-	return fmt.Sprintf("fail for want of room in %s, if it goes on as in the last %s", lasting(f.left), as)
+	return fmt.Sprintf("will run out of space in %s at the rate of the last %s", lasting(f.left), as)
 }
 
 // Full is when appends fail because a budget or the disk has too little room, by the worse of the last hour and the last two minutes. It is false if nothing

@@ -34,10 +34,9 @@ func (s *State) lapsed() *wire.Finding {
 		return nil
 	}
 	f := &wire.Finding{
-		Kind: "lapsed", Urgent: true, What: "Appends are refused: the lease has run out.",
-		Why: fmt.Sprintf("It was not renewed within %s, and another machine may have taken over", s.Pair.Lease()),
-		Do: "`aof probe` with the URL of the bucket says what it answers from here. " +
-			"Once it does, this machine goes on by itself, or follows.",
+		Kind: "lapsed", Urgent: true, What: "Appends are refused: the lease has expired.",
+		Why:     fmt.Sprintf("It was not renewed within %s, and another machine may have taken over", s.Pair.Lease()),
+		Do:      "Run `aof probe BUCKET_URL` here. Once the bucket responds, this machine resumes or becomes a follower.",
 		Runbook: "The lease has expired",
 	}
 	if s.Pair.Problem != "" {
@@ -51,9 +50,9 @@ func (s *State) stale() *wire.Finding {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "stale", Urgent: true, What: "This machine may be out of date: it is not ready, and serves no live readers.",
+		Kind: "stale", Urgent: true, What: "This machine may be out of date, so it is not ready and serves no live readers.",
 		Why:     Reason(errors.New(s.Pair.Stale)),
-		Do:      "Read from the other machine, if that is ready. This one recovers by itself once the cause is gone.",
+		Do:      "Read from the other machine if it is ready. This one recovers automatically once the cause is fixed.",
 		Runbook: "The lease has expired",
 	}
 }
@@ -69,7 +68,7 @@ func (s *State) uploadInterval() *wire.Finding {
 	}
 	return &wire.Finding{
 		Kind: "upload-interval", What: "With this upload_every, a failover can roll back " + span + ".",
-		Do:      "Remove `upload_every` on both machines: the default is a second. Appends with `ack=bucket` are safe.",
+		Do:      "Remove `upload_every` on both machines; the default is one second. Appends with `ack=bucket` are safe.",
 		Runbook: "The lease has expired",
 	}
 }
@@ -91,8 +90,8 @@ func (s *State) tokensDiffer() *wire.Finding {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "tokens-differ", What: f.Name + " has other tokens than this machine: a failover may lock clients out.",
-		Do:      "Copy `tokens.toml` to that machine. No restart is needed, and this message ends within a minute.",
+		Kind: "tokens-differ", What: f.Name + " has different tokens, so a failover may lock clients out.",
+		Do:      "Copy `tokens.toml` to that machine. No restart is needed; this warning clears within a minute.",
 		Runbook: "No follower is ready",
 	}
 }
@@ -105,7 +104,7 @@ func (s *State) followerKept() *wire.Finding {
 	return &wire.Finding{
 		Kind:    "follower-kept",
 		What:    fmt.Sprintf("%s holds %s that a failover rolled back.", f.Name, plural(f.Kept, "record")),
-		Do:      "`aof kept` on that machine shows them, and how to append them again.",
+		Do:      "Run `aof kept` on that machine to list them and see how to append them again.",
 		Runbook: "A failover rolled back records",
 	}
 }
@@ -117,11 +116,10 @@ func (s *State) behind() *wire.Finding {
 	}
 	return &wire.Finding{
 		Kind: "behind",
-		What: fmt.Sprintf("The bucket is %s behind: a takeover would take back %s.",
+		What: fmt.Sprintf("The bucket is %s behind: a failover would roll back %s.",
 			wire.Ago(here.Oldest), plural(here.Records, "record")),
-		Why: fmt.Sprintf("Records are due there after %s", s.UploadEvery),
-		Do: "`aof upload` puts them there at once, and says how long that takes. " +
-			"The line may be too slow for the appends.",
+		Why:     fmt.Sprintf("Records should be uploaded within %s", s.UploadEvery),
+		Do:      "Run `aof upload` to upload them now and see how long it takes. The network may be too slow for the load.",
 		Runbook: "The lease has expired",
 	}
 }
@@ -131,8 +129,8 @@ func (s *State) noFollower() *wire.Finding {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "no-follower", What: "No machine follows: if this one is lost, nobody takes over.",
-		Do:      "Start `aof serve` with the same bucket and lease on another machine. A new one is seen within a minute.",
+		Kind: "no-follower", What: "There is no follower, so failover is not possible.",
+		Do:      "Start `aof serve` on another machine with the same bucket and lease. It is detected within a minute.",
 		Runbook: "No follower is ready",
 	}
 }
@@ -157,8 +155,8 @@ func (s *State) stuck() *wire.Finding {
 		why += ": " + Reason(s.Stats.ReadErr)
 	}
 	found := &wire.Finding{
-		Kind: "follower-stuck", What: name + " follows, and could not take over.", Why: why,
-		Do:      "On that machine, `aof probe` with the URL of the bucket says what it refuses, and what to allow.",
+		Kind: "follower-stuck", What: name + " is a follower but cannot take over.", Why: why,
+		Do:      "Run `aof probe BUCKET_URL` on that machine to see which operations fail and which permissions they need.",
 		Runbook: "No follower is ready",
 	}
 	if s.follows() && s.Pair.Leader == "" {
@@ -176,7 +174,7 @@ func (s *State) stuck() *wire.Finding {
 var stuckCauses = []struct{ says, do string }{
 	{"no room for the store", "Free disk space on that machine."},
 	{"WarmBudget", "Give that machine the leader's `warm_budget`, and restart it."},
-	{"its owner has no lease", "Restart the other server with `--lease`. If it is gone, run `aof take` here."},
+	{"its owner has no lease", "Restart the other server with `--lease`. If it is gone, run `aof promote` here."},
 	{"starts no second one", "Mount the bucket's disk, or correct its URL."},
 }
 
@@ -186,9 +184,8 @@ func (s *State) sameName() *wire.Finding {
 	}
 	return &wire.Finding{
 		Kind: "same-name", What: fmt.Sprintf("This machine and the leader are both called %s.", s.Pair.Name),
-		Why: "A takeover works all the same, but logs and pages cannot tell the two apart",
-		Do: "Give each its own `--name`. " +
-			"If the leader was this machine with another directory, this ends with the takeover.",
+		Why:     "Failover still works, but logs and the web UI cannot distinguish the two machines",
+		Do:      "Give each a unique `--name`. If the leader was this machine in another directory, failover clears this.",
 		Runbook: "No follower is ready",
 	}
 }
@@ -202,13 +199,13 @@ func (s *State) tookOver() *wire.Finding {
 		return nil
 	}
 	why := "That machine stopped renewing its lease without a handover, so its last records may have been rolled back"
-	do := "Find out what happened to it, and start it again: it follows then."
+	do := "Find out why it stopped, then restart it. It rejoins as a follower."
 	if s.Pair.HandedOver {
 		why, do = "That machine handed over after it had uploaded everything", "Nothing was rolled back."
 	}
 	return &wire.Finding{
 		Kind: "takeover", What: fmt.Sprintf("This machine took over from %s at %s.", s.Pair.From, at.UTC().Format(minute)),
-		Why: why, Do: do + " This message ends after ten minutes.",
+		Why: why, Do: do + " This warning clears after ten minutes.",
 		Runbook: "A failover has happened",
 	}
 }
@@ -222,14 +219,13 @@ func (s *State) kept() *wire.Finding {
 		records += k.Records
 	}
 	f := &wire.Finding{
-		Kind: "kept", What: fmt.Sprintf("A takeover took back %s, which only this machine has.", plural(records, "record")),
-		Why: "The bucket did not have them when the other machine took over",
-		Do: "`aof kept` on this machine shows them, and how to append them again. " +
-			"This message ends when they are deleted.",
+		Kind: "kept", What: fmt.Sprintf("A failover rolled back %s, which only this machine has.", plural(records, "record")),
+		Why:     "They had not been uploaded when the other machine took over",
+		Do:      "Run `aof kept` here to list them and see how to append them again. Deleting them clears this warning.",
 		Runbook: "A failover rolled back records",
 	}
 	if records == 0 {
-		f.What = "A takeover took back deletions, trims or limits that only this machine knew of."
+		f.What = "A failover rolled back deletions, trims or retention changes that had not been uploaded."
 	}
 	return f
 }

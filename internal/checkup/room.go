@@ -21,6 +21,8 @@ type Freed struct {
 // worthwhile is the part of what the store takes that trimming has to free to be worth the records.
 const worthwhile = 0.05
 
+const resumes = " Appends then resume automatically."
+
 func (s *State) full() *wire.Finding {
 	var full *aof.FullError
 	if !errors.As(s.Writable, &full) {
@@ -35,16 +37,17 @@ func (s *State) full() *wire.Finding {
 	case s.lacksInodes(full):
 		f.What = fail + ": the disk has no inodes left for new files."
 	case full.UploadErr != nil:
-		f.What, f.Why, f.Runbook = fail+": there is no room for what the bucket has not got yet.", bucketReason(full.UploadErr), "The upload backlog is growing"
-		f.Do = "Make the bucket work again. Appends then go on by themselves. Until it does, trimming streams makes room." + s.largest()
+		f.What, f.Why = fail+": there is no space left for the upload backlog.", bucketReason(full.UploadErr)
+		f.Runbook = "The upload backlog is growing"
+		f.Do = "Restore access to the bucket." + resumes + " Until then, trim streams to free space." + s.largest()
 	case full.Backlog > 0:
-		f.What = fail + ": too much waits to be compressed, and that does not go on."
+		f.What = fail + ": compression has stalled, and its backlog has reached the limit."
 	case full.Budget > 0:
 		f.What = fmt.Sprintf("%s: the store has used up its budget of %s.", fail, human.FineSize(full.Budget))
 	default:
 		f.What = fail + ": the disk is full."
 		if lacks := Lacks(full); lacks > 0 {
-			f.What = fmt.Sprintf("%s: the disk is too full. %s more have to be free.", fail, human.FineSize(lacks))
+			f.What = fmt.Sprintf("%s: the disk is too full. Another %s must be freed.", fail, human.FineSize(lacks))
 		}
 		f.What += s.blame(full)
 	}
@@ -62,27 +65,29 @@ func Lacks(err error) int64 {
 
 // makeRoom says what gives room.
 func (s *State) makeRoom(full *aof.FullError) string {
-	more := "give the store more room"
+	more := "give the store more space"
 	switch {
 	case s.lacksInodes(full):
-		return fewerFiles + " Appends then go on by themselves."
+		return fewerFiles + resumes
 	case full.Budget > 0:
-		more = "give the store a larger budget, which needs a restart"
+		more = "increase the store's budget and restart"
 	case full.Backlog == 0:
 		if s.byOthers() {
-			return otherFiles + " Appends then go on by themselves."
+			return otherFiles + resumes
 		}
 		more = "free disk space"
 	}
 	switch {
 	case len(s.Frees) == 0:
-		return "Trim streams, or " + more + ". Appends then go on by themselves."
+		return "Trim streams, or " + more + "." + resumes
 	case float64(s.Frees[0].Bytes) < worthwhile*float64(s.Stats.HotBytes+s.Stats.WarmBytes):
-		more = strings.ToUpper(more[:1]) + more[1:] + ". Appends then go on by themselves. "
+		more = strings.ToUpper(more[:1]) + more[1:] + "." + resumes
 		if packs := s.packs(full); packs > 0 {
-			return more + fmt.Sprintf("No stream alone frees much, but the packs take %s: trimming old records of all streams frees up to that.", human.FineSize(packs)) + s.largest()
+			return more + fmt.Sprintf(" No single stream frees much, "+
+				"but trimming old records from all streams frees up to %s of packs.", human.FineSize(packs)) + s.largest()
 		}
-		return more + fmt.Sprintf("Trimming frees next to nothing: the journal takes %s, in files that it needs whatever is in them.", human.FineSize(s.Stats.HotBytes))
+		return more + fmt.Sprintf(" Trimming frees almost nothing: "+
+			"the journal needs its %s of files even when they are empty.", human.FineSize(s.Stats.HotBytes))
 	}
 	var all []string
 	for _, f := range s.Frees {
@@ -90,7 +95,7 @@ func (s *State) makeRoom(full *aof.FullError) string {
 			all = append(all, fmt.Sprintf("%q (%s)", f.Stream, human.FineSize(f.Bytes)))
 		}
 	}
-	return "Trim what frees most: " + strings.Join(all, ", ") + ", or " + more + ". Appends then go on by themselves."
+	return "Trim the streams that free the most space: " + strings.Join(all, ", ") + ", or " + more + "." + resumes
 }
 
 // largest is a sentence on the stream that takes most room, "" if none is known.
@@ -98,7 +103,7 @@ func (s *State) largest() string {
 	if len(s.Frees) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" Of all streams, trimming %q frees most: %s.", s.Frees[0].Stream, human.FineSize(s.Frees[0].Bytes))
+	return fmt.Sprintf(" Trimming %q frees the most space: %s.", s.Frees[0].Stream, human.FineSize(s.Frees[0].Bytes))
 }
 
 // IsTight reports whether room is short, or soon will be. The findings then need Frees.
@@ -130,13 +135,15 @@ func (s *State) fills() *wire.Finding {
 	var next *aof.FullError
 	switch errors.As(s.Next, &next); {
 	case next != nil:
-		f.What, f.Why, f.Do = "Appends go on only until the open journal file is full: there is no room for the next one."+s.blame(next), Reason(next.Err), s.makeRoom(next)
+		f.What = "Appends will fail when the open journal file is full: there is no space for the next one." + s.blame(next)
+		f.Why, f.Do = Reason(next.Err), s.makeRoom(next)
 		if next.Fits > 0 {
-			f.Why += fmt.Sprintf(". The open file takes %s more", human.FineSize(next.Fits))
+			f.Why += fmt.Sprintf(". The open file has %s left", human.FineSize(next.Fits))
 		}
 		return f
 	case s.Disk > 0 && s.Free < leastFree:
-		f.What, f.Why, f.Do = "The disk is full: "+s.takers()+". Appends go on only until the open journal file is full too.", s.Surge.String(), s.freeing(true)+s.largest()
+		f.What = "The disk is full: " + s.takers() + ". Appends will fail when the open journal file is full."
+		f.Why, f.Do = s.Surge.String(), s.freeing(true)+s.largest()
 		return f
 	}
 	full := s.soonFull()
@@ -175,7 +182,7 @@ func (s *State) crowded() *wire.Finding {
 	return f
 }
 
-const fewerFiles = "Remove files that nobody needs: each takes an inode, however small it is. `df -i` shows how many are free."
+const fewerFiles = "Remove unneeded files: even the smallest uses an inode. `df -i` shows how many are free."
 
 // lacksInodes reports whether the store is full because the disk takes no more files.
 func (s *State) lacksInodes(full *aof.FullError) bool {
@@ -191,8 +198,9 @@ func (s *State) inodes() *wire.Finding {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "disk", What: fmt.Sprintf("The disk has used %d %% of its inodes: without them it takes no new files, and appends fail.", 100*used/s.Inodes),
-		Why: fmt.Sprintf("%d of %d are free", s.FreeInodes, s.Inodes), Do: fewerFiles, Runbook: "Appends fail: full",
+		What: fmt.Sprintf("The disk has used %d %% of its inodes. Appends fail when none are left.", 100*used/s.Inodes),
+		Kind: "disk", Why: fmt.Sprintf("%d of %d are free", s.FreeInodes, s.Inodes), Do: fewerFiles,
+		Runbook: "Appends fail: full",
 	}
 }
 
@@ -212,9 +220,9 @@ func (s *State) byOthers() bool {
 func (s *State) takers() string {
 	own, others := s.taken()
 	if own < others {
-		return fmt.Sprintf("other files take %s of it, and this store %s", human.FineSize(others), human.FineSize(own))
+		return fmt.Sprintf("other files use %s and this store uses %s", human.FineSize(others), human.FineSize(own))
 	}
-	return fmt.Sprintf("this store takes %s of it, and other files %s", human.FineSize(own), human.FineSize(others))
+	return fmt.Sprintf("this store uses %s and other files use %s", human.FineSize(own), human.FineSize(others))
 }
 
 // blame is a sentence on who takes the disk, if it is the disk that has no room.
@@ -226,11 +234,10 @@ func (s *State) blame(full *aof.FullError) string {
 		return ""
 	}
 	own, others := s.taken()
-	return fmt.Sprintf(" This store takes %s of the disk, and other files %s.",
-		human.FineSize(own), human.FineSize(others))
+	return fmt.Sprintf(" This store uses %s and other files use %s.", human.FineSize(own), human.FineSize(others))
 }
 
-const otherFiles = "Remove or move other files: trimming streams frees little. `df` names the disk, and `du -xh` there what is large."
+const otherFiles = "Remove or move other files, because trimming frees little. Find large ones with `df` and `du -xh`."
 
 // freeing is what gives room on the disk, or else in a budget.
 func (s *State) freeing(disk bool) string {
@@ -238,11 +245,12 @@ func (s *State) freeing(disk bool) string {
 	case s.Surge.Times > 0:
 		return s.Surge.stop()
 	case !disk:
-		return "Trim streams, set limits for them, or give the store a larger budget, which needs a restart."
+		return "Trim streams, set retention limits, or increase the store's budget and restart."
 	case s.byOthers():
 		return otherFiles
 	case s.Stats.Bucket && s.Stats.WarmBytes-s.Stats.WarmNeeded > s.Disk/2:
-		return "Most of it is packs that the bucket has too, and the store removes them when it needs their room. With `warm_budget` or `local_age` it does so earlier."
+		return "Most of it is uploaded packs, which the store evicts when it needs the space. " +
+			"Set `warm_budget` or `local_age` to evict them earlier."
 	}
-	return "Trim streams, set limits for them, or give the store more room."
+	return "Trim streams, set retention limits, or give the store more space."
 }

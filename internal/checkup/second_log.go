@@ -9,9 +9,9 @@ func (s *State) maybeSecondLog() *wire.Finding {
 	}
 	return &wire.Finding{
 		Kind: "unchecked", Urgent: true, Runbook: "The disk is lost",
-		What: "This may be a second log: the server started on an empty directory, and the bucket has not answered.",
+		What: "This may be a second log: the server started on an empty directory, and the bucket has not responded.",
 		Why:  "If the bucket holds a log, the records appended here cannot be uploaded, and the server stops",
-		Do: "If this volume replaces a lost one, stop the server and run `aof restore` when the bucket answers. " +
-			"`aof probe` with the URL of the bucket says what is wrong with it.",
+		Do: "If this volume replaces a lost one, stop the server and run `aof restore` once the bucket responds. " +
+			"Run `aof probe BUCKET_URL` to diagnose the bucket.",
 	}
 }

@@ -42,7 +42,7 @@ func (s *State) senderGap() *wire.Finding {
 	}
 	return &wire.Finding{
 		Kind: "sender-gap", Runbook: unsentRunbook,
-		What: fmt.Sprintf("Records of sender %q are missing from %s: its %s.%s",
+		What: fmt.Sprintf("Records from sender %q are missing from %s: its %s.%s",
 			gap.Name, stream, human.Seqs(gap.First, gap.Last), gap.others()),
 		Why: "They were trimmed or damaged at the sender before it could send them",
 		Do:  "`aof info` lists all gaps. Only a backup of the sender may still have the records. This warning lasts a day.",
@@ -57,8 +57,8 @@ func (s *State) senderSilent() *wire.Finding {
 	return &wire.Finding{
 		Kind: "sender-silent", Runbook: unsentRunbook,
 		What: fmt.Sprintf("Sender %q has been silent for %s.%s", p.Name, lasting(p.For), p.others()),
-		Do: "Check that it runs and can reach this server: `aof info` on that machine says why sending fails. " +
-			"This warning ends when the sender returns, or after 31 days of silence.",
+		Do: "Check that it is running and can reach this server; `aof info` on that machine shows why sending fails. " +
+			"This warning clears when the sender returns, or after 31 days of silence.",
 	}
 }
 
@@ -69,6 +69,6 @@ func (s *State) sendersUnknown() *wire.Finding {
 	}
 	return &wire.Finding{
 		Kind: "unchecked", What: "The senders could not be checked.", Why: Plain(s.Senders.Err), Runbook: unsentRunbook,
-		Do: "Check again in a minute. If this lasts, `aof info` says why their cursors cannot be read.",
+		Do: "Check again in a minute. If this persists, `aof info` shows why their cursors cannot be read.",
 	}
 }

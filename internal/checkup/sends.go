@@ -22,21 +22,21 @@ func (s *State) unsent() *wire.Finding {
 			silent < longUnsent {
 			return &wire.Finding{
 				Kind: "unsent", Why: to.Stopped, Runbook: unsentRunbook,
-				What: fmt.Sprintf("%s answers, but has not taken some streams for %s.", to.Server, lasting(stopped)),
-				Do:   "Remove that cause, such as a missing right or a limit of the server. Sending then resumes by itself.",
+				What: fmt.Sprintf("%s responds, but has not accepted some streams for %s.", to.Server, lasting(stopped)),
+				Do:   "Fix the cause, such as a missing permission or a server limit. Sending then resumes automatically.",
 			}
 		}
 		if to.Kept == 0 || silent < longUnsent {
 			continue
 		}
-		answered := "has not answered for " + lasting(silent)
+		answered := "has not responded for " + lasting(silent)
 		if to.Reached.IsZero() {
-			answered = "has never answered"
+			answered = "has never responded"
 		}
 		return &wire.Finding{
 			Kind: "unsent", Why: to.Failure, Runbook: unsentRunbook,
 			What: fmt.Sprintf("%s kept for %s, which %s.", human.IsAre(to.Kept, "record"), to.Server, answered),
-			Do: "If this machine is only offline, nothing is wrong. Otherwise look whether `aof send` runs, and what it says. " +
+			Do: "This is normal while this machine is offline. Otherwise check that `aof send` is running, and read its log. " +
 				giveUp(to),
 		}
 	}
@@ -45,7 +45,7 @@ func (s *State) unsent() *wire.Finding {
 
 func giveUp(to *wire.Sends) string {
 	stop := human.Command("send --stop", []string{to.Server})
-	return "If the store is to send no more, `" + stop + "` lets retention trim them."
+	return "To stop sending permanently and let retention trim them, run `" + stop + "`."
 }
 
 // sendFirst puts sending before the other ways to make room, because those lose records that no server has.

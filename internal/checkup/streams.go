@@ -27,13 +27,15 @@ func (s Surge) String() string {
 	case s.Stream == "":
 		return ""
 	case s.Times == 0:
-		return fmt.Sprintf("%q brings most, %s a minute", s.Stream, human.FineSize(s.Bytes))
+		return fmt.Sprintf("%q is the busiest stream, at %s per minute", s.Stream, human.FineSize(s.Bytes))
 	}
-	return fmt.Sprintf("%q brings %.0f times as much as usual, %s a minute", s.Stream, s.Times, human.FineSize(s.Bytes))
+	return fmt.Sprintf("%q is receiving %.0f times its usual volume, %s per minute", s.Stream, s.Times,
+		human.FineSize(s.Bytes))
 }
 
 func (s Surge) stop() string {
-	return fmt.Sprintf("Look at the program that writes %q: `aof cat STREAM --last 20` shows what it sends. `aof retention set STREAM --max-bytes SIZE` bounds the stream.", s.Stream)
+	return fmt.Sprintf("Check the program that writes to %q. Run `aof cat STREAM --last 20` to see its records, "+
+		"and `aof retention set STREAM --max-bytes SIZE` to limit the stream.", s.Stream)
 }
 
 // Floods reports whether the stream brings more in a minute than usually in an hour. A job that runs each hour does not.
@@ -54,8 +56,9 @@ func (s *State) silent() *wire.Finding {
 	const most = 3
 	longest := s.Silent[0]
 	f := &wire.Finding{
-		Kind: "silent", What: fmt.Sprintf("%q is silent: it had records in each minute, and none for %s.", longest.Stream, lasting(longest.For)),
-		Do: "Look whether the program that writes them runs, and whether it reaches this one.", Runbook: "A stream is silent",
+		What: fmt.Sprintf("%q had records every minute, but has been silent for %s.", longest.Stream, lasting(longest.For)),
+		Do:   "Check that the writing program is running and can reach this store.",
+		Kind: "silent", Runbook: "A stream is silent",
 	}
 	if n := len(s.Silent); n > 1 {
 		var names []string
@@ -65,8 +68,8 @@ func (s *State) silent() *wire.Finding {
 		if n > most {
 			names = append(names, fmt.Sprintf("and %d more", n-most))
 		}
-		f.What = fmt.Sprintf("%d streams are silent that had records in each minute: %s.", n, strings.Join(names, ", "))
-		f.Why = "The longest for " + lasting(longest.For)
+		f.What = fmt.Sprintf("%d streams that had records every minute are now silent: %s.", n, strings.Join(names, ", "))
+		f.Why = "The longest silence has lasted " + lasting(longest.For)
 	}
 	return f
 }
@@ -87,7 +90,8 @@ func (s *State) clock() *wire.Finding {
 	}
 	return &wire.Finding{
 		Kind: "clock", What: fmt.Sprintf("The clock of this machine was set %s by %s, %s ago.", way, lasting(s.Clock.By.Abs()), lasting(s.Clock.Ago)),
-		Why: "Records have the times that it showed, and go at their age by them",
-		Do:  "`date` shows whether it is right by now. If the machine only slept, nothing is wrong. This message ends after a day, or with a restart.", Runbook: "Old records are not removed",
+		Why: "Record timestamps come from this clock, and retention by age depends on them",
+		Do: "Check the clock with `date`. This is normal if the machine was suspended. " +
+			"This warning clears after a day or a restart.", Runbook: "Old records are not removed",
 	}
 }

@@ -26,7 +26,7 @@ func behindf(format string, args ...any) error {
 
 func (g *Greeting) check() error {
 	if len(g.Name) > aof.MaxStreamName || strings.ContainsFunc(g.Name, unicode.IsControl) {
-		return invalidf("the name of a sender has at most %d bytes, and no control characters", aof.MaxStreamName)
+		return invalidf("a sender's name can have at most %d bytes, and no control characters", aof.MaxStreamName)
 	}
 	return nil
 }
@@ -34,18 +34,18 @@ func (g *Greeting) check() error {
 // check refuses a load that contradicts itself, or the number of its records.
 func (l *Load) check(records int) error {
 	if len(l.Streams) == 0 || len(l.Parts)%2 != 0 {
-		return invalidf("a load needs a stream, and two numbers for each part")
+		return invalidf("the request needs a stream, and two numbers for each part")
 	}
 	counts := make([]int, len(l.Streams))
 	for i := 0; i < len(l.Parts); i += 2 {
 		stream, n := l.Parts[i], l.Parts[i+1]
 		if stream < 0 || stream >= len(counts) || n <= 0 || n > records {
-			return invalidf("part %d of the load has no stream, or not %d records", i/2+1, n)
+			return invalidf("part %d of the request has no stream, or does not have %d records", i/2+1, n)
 		}
 		counts[stream], records = counts[stream]+n, records-n
 	}
 	if records != 0 {
-		return invalidf("%d records of the load are in no part", records)
+		return invalidf("%d records of the request belong to no part", records)
 	}
 	named := map[Asked]bool{}
 	for i := range l.Streams {
@@ -55,7 +55,7 @@ func (l *Load) check(records int) error {
 		}
 		key := Asked{Stream: p.Stream, Name: p.Name}
 		if named[key] {
-			return invalidf("the load names stream %.300q twice", p.Name)
+			return invalidf("the request names stream %.300q twice", p.Name)
 		}
 		named[key] = true
 	}
@@ -93,7 +93,7 @@ func (e *entry) follow(p *Piece, now time.Time) (*history, []Span, error) {
 			continue
 		}
 		if had, known := e.lives[s.Last.Life]; known && had.Last.Seq >= s.First {
-			return nil, nil, behindf("the server has record %d of the stream for %q already", s.First, p.Name)
+			return nil, nil, behindf("the server already has record %d of the stream for %q", s.First, p.Name)
 		} else if known {
 			s.First = had.First
 		}
@@ -119,7 +119,7 @@ func (e *entry) branchFor(p *Piece, now time.Time) (*history, error) {
 	case !p.Fork || !first && e.lives[p.After.Life].Last.Seq < p.After.Seq:
 		return nil, behindf("the server's records for %q do not end with record %d", p.Name, p.After.Seq)
 	case len(e.branches) >= MostBranches:
-		return nil, invalidf("the server has %d histories of the stream for %q, and takes no more", MostBranches, p.Name)
+		return nil, invalidf("the server has reached its limit of %d diverged histories for %q", MostBranches, p.Name)
 	}
 	suffix := fmt.Sprintf("@%08x", p.Spans[0].Last.Life)
 	if slices.ContainsFunc(e.branches, func(b *history) bool { return b.Suffix == suffix }) {

@@ -25,7 +25,7 @@ const TypeLoad = "application/vnd.aof.load"
 const MostVia = 64
 
 // ErrNotInBucket is part of a sender's error for a Standing with a Why.
-var ErrNotInBucket = errors.New("the server has the records, and its bucket does not")
+var ErrNotInBucket = errors.New("the server has the records, but has not uploaded them to its bucket yet")
 
 // ErrCursorLost is part of a sender's error for a Known with CursorLost. It wraps aof.ErrMismatch.
 var ErrCursorLost error = cursorLost{}
@@ -33,7 +33,7 @@ var ErrCursorLost error = cursorLost{}
 type cursorLost struct{}
 
 func (cursorLost) Error() string {
-	return "the server has records of it, but has lost its cursor in " + Stream
+	return "the server has records of this stream, but has lost its cursor in " + Stream
 }
 func (cursorLost) Unwrap() error { return aof.ErrMismatch }
 

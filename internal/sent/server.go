@@ -221,7 +221,7 @@ func (s *Server) Take(ctx context.Context, from *Caller, l *Load, records []aof.
 			return err
 		})
 		if err == nil && took == nil && attempt == 3 {
-			err = behindf("the streams of the load are deleted again and again")
+			err = behindf("the target streams are repeatedly being deleted")
 		}
 		if err == nil && took == nil {
 			err = s.create(ctx, from, missing, branches...)
@@ -239,7 +239,7 @@ func (s *Server) take(
 	ctx context.Context, from *Caller, l *Load, records []aof.Entry,
 ) (_ *Taken, missing, branches []string, _ error) {
 	if l.Life != s.life {
-		return nil, nil, nil, behindf("the server was started again since the sender asked")
+		return nil, nil, nil, behindf("the server has restarted since the sender fetched its cursors")
 	}
 	now, r := s.now().UTC(), rowOf(from, &l.Greeting)
 	names, known := make([]string, len(l.Streams)), make([]Known, len(l.Streams))

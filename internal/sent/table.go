@@ -109,8 +109,8 @@ func (t *Table) with(ctx context.Context, do func() error) error {
 		err = t.catchUp(ctx)
 	}
 	if errors.Is(err, aof.ErrCorrupt) {
-		return fmt.Errorf("it is not known how far the senders have come: %w. Mend the store, or trim that stream "+
-			"behind the damage, with `aof trim --force`: records may then arrive a second time", err)
+		return fmt.Errorf("the senders' cursors cannot be read: %w. Run `aof repair`, "+
+			"or trim that stream past the damage with `aof trim --force`, which may cause duplicate records", err)
 	}
 	if err != nil {
 		return err

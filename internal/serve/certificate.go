@@ -25,7 +25,7 @@ const sayAgain = 24 * time.Hour // what nobody has mended
 func openCertificate(o *Options) (*certificate, error) {
 	read := func() (*tls.Certificate, error) { return loadPair(o.Cert, o.Key) }
 	say := func(err error) {
-		o.Logger.Error("the certificate cannot be read, and the one before goes on", "error", err)
+		o.Logger.Error("the certificate cannot be read; the previous one remains in use", "error", err)
 	}
 	files, err := reload.New(read, say, o.Cert, o.Key)
 	if err != nil {
@@ -48,7 +48,7 @@ func loadPair(certFile, keyFile string) (*tls.Certificate, error) {
 	}
 	c, err := tls.X509KeyPair(cert, key)
 	if err != nil && (bytes.Contains(key, []byte("BEGIN ENCRYPTED PRIVATE KEY")) || bytes.Contains(key, []byte("Proc-Type: 4,ENCRYPTED"))) {
-		err = fmt.Errorf("the key in %s has a passphrase, and nobody is there to type it. `openssl pkey -in %[1]s -out NEW` writes it without", keyFile)
+		err = fmt.Errorf("the key in %s needs a passphrase: remove it with `openssl pkey -in %[1]s -out NEW`", keyFile)
 	}
 	return &c, err
 }
@@ -57,7 +57,7 @@ func loadPair(certFile, keyFile string) (*tls.Certificate, error) {
 func readPEM(file string) ([]byte, error) {
 	text, err := os.ReadFile(file)
 	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
-		return nil, fmt.Errorf("%s is in UTF-16. `iconv -f UTF-16 -t ASCII` makes PEM of it", file)
+		return nil, fmt.Errorf("%s is in UTF-16: convert it with `iconv -f UTF-16 -t ASCII`", file)
 	}
 	return bytes.ReplaceAll(text, []byte("\ufeff"), nil), err
 }

@@ -37,7 +37,7 @@ func (h *handshakes) Write(line []byte) (int, error) {
 	_, rest, _ := strings.Cut(text, "TLS handshake error from ")
 	from, why, refused := strings.Cut(rest, ": remote error: tls: ")
 	if refused && h.note(hostOf(from), why) {
-		h.log.Warn("a client refuses the certificate: it has to be for the name that the client connects to, and the client has to trust it", "from", from, "error", why)
+		h.log.Warn("a client rejects the certificate: it must be trusted and match the host name", "from", from, "error", why)
 	} else {
 		h.log.Debug(text)
 	}
@@ -88,7 +88,7 @@ func (h *handshakes) refused() (err error) {
 		case time.Since(r.last) >= refusedCounts:
 			delete(h.by, host)
 		case r.times >= refusedOften && r.last.After(newest):
-			newest, err = r.last, fmt.Errorf("%s says: %s", host, r.why)
+			newest, err = r.last, fmt.Errorf("%s reports: %s", host, r.why)
 		}
 	}
 	return err

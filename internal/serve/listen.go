@@ -23,7 +23,7 @@ func passed() (net.Listener, error) {
 		return nil, err
 	}
 	if len(all) > 1 || all[0] == nil {
-		return nil, errors.New("systemd has to pass exactly one socket, with ListenStream")
+		return nil, errors.New("systemd must pass exactly one socket, configured with ListenStream")
 	}
 	return all[0], nil
 }
@@ -31,7 +31,7 @@ func passed() (net.Listener, error) {
 // notify tells systemd how far the server has come, if that has started it.
 func (s *Server) notify(state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		s.o.Logger.Warn("systemd cannot be told", "state", state, "error", err)
+		s.o.Logger.Warn("systemd could not be notified", "state", state, "error", err)
 	}
 }
 

@@ -25,7 +25,7 @@ func (s *Server) allow(r *http.Request) (aofhttp.Caller, error) {
 		return aofhttp.Caller{}, wrongHost(r.Host)
 	}
 	if err := s.cross.Check(r); err != nil {
-		return aofhttp.Caller{}, fmt.Errorf("a page of another site sent this request: %w", err)
+		return aofhttp.Caller{}, fmt.Errorf("cross-origin request refused: %w", err)
 	}
 	return guest, nil
 }
@@ -61,5 +61,5 @@ func isLoopbackName(host string) bool {
 
 // wrongHost answers a request under a name that guests may not use.
 func wrongHost(host string) error {
-	return aofhttp.NewProblem("host", "guests use this server as localhost or 127.0.0.1, and not as %.100q", host)
+	return aofhttp.NewProblem("host", "without a token, the host must be localhost or 127.0.0.1, not %.100q", host)
 }

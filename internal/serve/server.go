@@ -189,7 +189,7 @@ func (s *Server) Serve(ctx context.Context, store *aof.Store, ready func() error
 	defer done()
 	err = s.shutdown(end, sh.h.Drain)
 	if err := sh.local.Shutdown(end); err != nil {
-		s.o.Logger.Warn("the socket did not end well", "error", err)
+		s.o.Logger.Warn("the local socket did not shut down cleanly", "error", err)
 	}
 	return err
 }
@@ -256,7 +256,7 @@ func (s *Server) shutdown(ctx context.Context, drain func()) error {
 	drain()
 	s.conns.Part(ctx)
 	if err := s.http.Shutdown(ctx); err != nil {
-		s.o.Logger.Warn("requests were broken off, because they had not come to their end", "after", EndWait)
+		s.o.Logger.Warn("unfinished requests were aborted at shutdown", "after", EndWait)
 		_ = s.http.Close()
 	}
 	if err := <-s.served; !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {

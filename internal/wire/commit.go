@@ -164,11 +164,11 @@ func (l *LimitsIn) Retention() (aof.Retention, error) {
 	r := aof.Retention{MaxBytes: l.MaxBytes, MaxRecords: l.MaxRecords}
 	switch {
 	case l.MaxAge != "" && l.Seconds != nil:
-		return r, errors.New("give max_age or max_age_seconds, and not both")
+		return r, errors.New("specify either max_age or max_age_seconds, not both")
 	case l.MaxAge != "":
 		age, ok := human.ParseAge(l.MaxAge)
 		if !ok {
-			return r, fmt.Errorf("max_age is an age such as 12h or 30d, not %.40q", l.MaxAge)
+			return r, fmt.Errorf("max_age must be an age such as 12h or 30d, not %.40q", l.MaxAge)
 		}
 		r.MaxAge = age
 	case l.Seconds != nil:

@@ -51,9 +51,9 @@ func ParseCommit(text []byte, mostRecords int, hold func(bytes int64) error) (*a
 	// The decoder does not say where the syntax is wrong.
 	if syntax := (*json.SyntaxError)(nil); errors.As(json.Unmarshal(text, new(struct{})), &syntax) {
 		if at = syntax.Offset - 1; err == nil {
-			err = errors.New("something follows the commit: give one at a time")
+			err = errors.New("unexpected data after the commit: send one commit at a time")
 		} else {
-			err = fmt.Errorf("this is no JSON: %w", syntax)
+			err = fmt.Errorf("invalid JSON: %w", syntax)
 		}
 	}
 	line := 1 + bytes.Count(text[:max(at, 0)], []byte{'\n'})
@@ -65,12 +65,12 @@ func notText(b []byte) (why string) {
 	begin := string(b[:min(len(b), 2)])
 	switch {
 	case len(bytes.TrimSpace(b)) == 0:
-		return `it is empty, and a commit is {"append":[{"stream":"NAME","records":[{"data":"..."}]}]}`
+		return `it is empty; a commit has the form {"append":[{"stream":"NAME","records":[{"data":"..."}]}]}`
 	case begin == "\xff\xfe" || begin == "\xfe\xff" || strings.Contains(begin, "\x00"):
-		return "it begins as UTF-16 text does: save it as UTF-8, or use what `iconv -f UTF-16 -t UTF-8` makes of it"
+		return "it appears to be UTF-16: save it as UTF-8, or convert it with `iconv -f UTF-16 -t UTF-8`"
 	}
 	if why = BrokenText(b); why != "" {
-		return "it has " + why + ": save it as UTF-8, and give other bytes of a record as data_base64"
+		return "it has " + why + ": save it as UTF-8, and use data_base64 for binary records"
 	}
 	return ""
 }
@@ -108,11 +108,11 @@ func (p *commitParser) condition() error {
 		switch kinds++; key {
 		case "next":
 			if p.dec.Decode(&c.Next) != nil || c.Next == 0 {
-				return errors.New(`"next" is a whole number without quotes, and 1 for a stream without records`)
+				return errors.New(`"next" must be an integer without quotes (1 for a stream without records)`)
 			}
 		case "after":
 			if p.dec.Decode(&c.After) != nil || c.After == (aof.Cursor{}) {
-				return errors.New(`"after" is the whole cursor of a record in one stream, as reads and commits give it`)
+				return errors.New(`"after" must be a complete single-stream cursor, as returned by reads and commits`)
 			}
 		default:
 			if p.dec.Decode(&c.Absent) != nil || !c.Absent {
@@ -147,7 +147,7 @@ func (p *commitParser) part() error {
 			return p.value(key, &part.MustExist, "true or false, without quotes")
 		case "metadata_base64":
 			part.Options = &o
-			return p.value(key, &o.Metadata, "a text in base64")
+			return p.value(key, &o.Metadata, "a base64 string")
 		}
 		var limits *LimitsIn
 		err := p.value(key, &limits, `an object with some of "max_age", "max_bytes" and "max_records"`)
@@ -186,7 +186,7 @@ func (p *commitParser) record(part *aof.Part) error {
 // within refuses the commit if there is no room for one more.
 func (p *commitParser) within(have, most int, what string) {
 	if have >= most {
-		p.refused = &CommitError{Why: fmt.Sprintf("a commit has at most %d %s", most, what), TooLarge: true, Limit: most}
+		p.refused = &CommitError{Why: fmt.Sprintf("a commit can have at most %d %s", most, what), TooLarge: true, Limit: most}
 	}
 }
 
@@ -216,7 +216,7 @@ func (p *commitParser) name(to *string) error {
 
 func (p *commitParser) value(key string, to any, want string) error {
 	if p.dec.Decode(to) != nil {
-		return fmt.Errorf("%q is %s", key, want)
+		return fmt.Errorf("%q must be %s", key, want)
 	}
 	return nil
 }
@@ -225,7 +225,7 @@ func (p *commitParser) value(key string, to any, want string) error {
 func (p *commitParser) object(keys []string, read func(key string) error) error {
 	known := func() string { return `"` + strings.Join(keys, `", "`) + `"` }
 	if open, _ := p.dec.Token(); open != json.Delim('{') {
-		return fmt.Errorf("it has to be an object, whose keys are %s", known())
+		return fmt.Errorf("it must be an object with keys from %s", known())
 	}
 	for seen := 0; p.dec.More(); {
 		token, err := p.dec.Token()
@@ -233,7 +233,7 @@ func (p *commitParser) object(keys []string, read func(key string) error) error 
 		i := slices.Index(keys, key)
 		switch {
 		case err != nil || i < 0:
-			return cmp.Or(err, fmt.Errorf("there is no key %.40q here: there are %s", key, known()))
+			return cmp.Or(err, fmt.Errorf("unknown key %.40q: the valid keys are %s", key, known()))
 		case seen&(1<<i) != 0:
 			return fmt.Errorf("it has %q twice", key)
 		}
@@ -249,7 +249,7 @@ func (p *commitParser) object(keys []string, read func(key string) error) error 
 // array calls read for each value. An error names the value by its noun and its number.
 func (p *commitParser) array(key, noun string, read func() error) error {
 	if open, _ := p.dec.Token(); open != json.Delim('[') {
-		return fmt.Errorf("%q has to be an array, also for one %s", key, noun)
+		return fmt.Errorf("%q must be an array, even for one %s", key, noun)
 	}
 	for n := 1; p.dec.More(); n++ {
 		if err := read(); err != nil {

@@ -19,7 +19,7 @@ func BucketHas(s *aof.Stats) string {
 		what += " up to " + Ago(s.OnlyHere.Oldest) + " ago"
 	}
 	if s.UploadErr != nil || s.BucketSeen.IsZero() {
-		return what + " has been uploaded, but the bucket does not show now that it is there"
+		return what + " has been uploaded, but the bucket has not confirmed that it still has the data"
 	}
 	return "the bucket has " + what
 }

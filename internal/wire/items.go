@@ -62,7 +62,7 @@ func AppendItemTime(dst []byte, t time.Time) []byte {
 // ParseItemTime reads the content of an ItemTime.
 func ParseItemTime(b []byte) (time.Time, error) {
 	if len(b) != ItemTimeBytes || binary.BigEndian.Uint32(b[8:]) >= uint32(time.Second) {
-		return time.Time{}, errors.New("it is no event time")
+		return time.Time{}, errors.New("it is not a valid event time")
 	}
 	return time.Unix(int64(binary.BigEndian.Uint64(b)), int64(binary.BigEndian.Uint32(b[8:]))), nil
 }
@@ -171,7 +171,7 @@ func (b *Before) Take(kind byte, content []byte) (taken bool, err error) {
 			return true, errors.New("it is too short for the name of its header")
 		}
 		if b.bytes += ItemHeadBytes + len(content); b.bytes > 2*math.MaxUint16 { // no format holds as much
-			return true, fmt.Errorf("%w: the headers of a record have at most %d bytes", aof.ErrTooLarge, aof.MaxHeaderBytes)
+			return true, fmt.Errorf("%w: a record's headers can have at most %d bytes", aof.ErrTooLarge, aof.MaxHeaderBytes)
 		}
 		text := string(content[1:])
 		b.headers = append(b.headers, aof.Header{Name: text[:content[0]], Value: text[content[0]:]})

@@ -20,10 +20,10 @@ const (
 )
 
 // FollowerRefuses is the message with which a client warns of tokens that differ between the machines of a pair.
-const FollowerRefuses = "a machine that may take over refuses the token: both need the same file of tokens"
+const FollowerRefuses = "the follower rejects the token: both machines need the same token file"
 
 // TwoLead is the message with which a client warns of two machines that are no pair.
-const TwoLead = "both machines say that they lead, so they may keep two logs: see that both have the same bucket"
+const TwoLead = "both machines claim to be the leader, so their logs may diverge: check that they use the same bucket"
 
 // OtherStores is the message with which a client warns of addresses that do not belong together.
 const OtherStores = "the addresses belong to different stores: check them, and that both machines have the same bucket"
@@ -61,9 +61,9 @@ func WhyNotHere(t *aof.Turn) string {
 	case t.Lost != nil:
 		return "another machine of the pair has taken over from this one"
 	case t.Leads:
-		return "the lease of this machine has run out: it takes no changes until the bucket answers"
+		return "this machine's lease has expired: it accepts no writes until the bucket responds"
 	}
-	return "this machine only follows: " + leaderText(t.Leader, t.Address)
+	return "this machine is a follower: " + leaderText(t.Leader, t.Address)
 }
 
 func leaderText(name, address string) string {
@@ -142,12 +142,12 @@ func OfTurn(t *aof.Turn, name string, lease time.Duration) *Pair {
 			})
 		}
 	}
-	p.Warns = fmt.Sprintf("appends stop if the bucket is away for longer than the lease of %s", p.Lease())
+	p.Warns = fmt.Sprintf("appends stop if the bucket is unreachable for longer than the lease of %s", p.Lease())
 	switch best := p.Best(); {
 	case p.Role == RoleFollows:
 		p.Says = leaderText(p.Leader, p.Address) + "; " + p.Self().text()
 	case best == nil:
-		p.Says = "no machine follows, so nobody can take over"
+		p.Says = "there is no follower, so failover is not possible"
 	default:
 		p.Says = best.text()
 	}
@@ -163,7 +163,7 @@ func textOf(err error) string {
 
 // Byline is the line after Now.Headline: the name and the role of this machine, and the price of a lease.
 func (p *Pair) Byline() string {
-	role := map[string]string{RoleLeads: "the leader", RoleLapsed: "the leader, whose lease has run out"}[p.Role]
+	role := map[string]string{RoleLeads: "the leader", RoleLapsed: "the leader, whose lease has expired"}[p.Role]
 	return fmt.Sprintf("this is %s, %s; %s", p.Name, cmp.Or(role, "a follower"), p.Warns)
 }
 

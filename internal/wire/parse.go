@@ -42,7 +42,7 @@ func ParseRecord(line []byte) (e aof.Entry, err error) {
 		return e, err
 	}
 	if len(bytes.TrimSpace(line[dec.InputOffset():])) > 0 {
-		return e, errors.New("something follows the JSON object")
+		return e, errors.New("unexpected data after the JSON object")
 	}
 	if e.EventTime.IsZero() {
 		e.EventTime = stored
@@ -54,7 +54,7 @@ func ParseRecord(line []byte) (e aof.Entry, err error) {
 // another field, if it knows that; without more there are no others.
 func DecodeRecord(dec *json.Decoder, more func(name json.Token) (known bool, err error)) (e aof.Entry, err error) {
 	if open, err := dec.Token(); err != nil || open != json.Delim('{') {
-		return e, ForeignError("it is no JSON object")
+		return e, ForeignError("it is not a JSON object")
 	}
 	seen := map[json.Token]bool{}
 	for dec.More() {
@@ -96,7 +96,7 @@ func DecodeRecord(dec *json.Decoder, more func(name json.Token) (known bool, err
 	if _, err := dec.Token(); err != nil {
 		return e, noJSON(err)
 	}
-	const either = "it has to have either data or data_base64"
+	const either = "it must have either data or data_base64"
 	switch {
 	case !seen["data"] && !seen["data_base64"] && (seen["type"] || seen["headers"]): // many programs' JSON has these
 		return e, ForeignError(either)
@@ -113,11 +113,11 @@ func decodeHeaders(dec *json.Decoder) (headers []aof.Header, err error) {
 		return nil, err
 	}
 	if open != json.Delim('{') {
-		return nil, errors.New(`its headers are no object such as {"by":"Ada"}`)
+		return nil, errors.New(`its headers must be an object such as {"by":"Ada"}`)
 	}
 	for dec.More() {
 		if len(headers) == aof.MaxHeaders {
-			return nil, fmt.Errorf("%w: a record has at most %d headers", aof.ErrTooLarge, aof.MaxHeaders)
+			return nil, fmt.Errorf("%w: a record can have at most %d headers", aof.ErrTooLarge, aof.MaxHeaders)
 		}
 		key, err := dec.Token()
 		if err != nil {
@@ -128,7 +128,7 @@ func decodeHeaders(dec *json.Decoder) (headers []aof.Header, err error) {
 		if err := dec.Decode(&value); err != nil {
 			return nil, err
 		} else if value == nil {
-			return nil, fmt.Errorf("its header %.40q has null where a text should stand", name)
+			return nil, fmt.Errorf("its header %.40q is null instead of a string", name)
 		}
 		headers = append(headers, aof.Header{Name: name, Value: *value})
 	}
@@ -150,9 +150,9 @@ func noJSON(err error) error {
 		if strings.HasPrefix(kind.Value, "a") || strings.HasPrefix(kind.Value, "o") {
 			article = "an"
 		}
-		return fmt.Errorf("it has %s %s where a text should stand", article, kind.Value)
+		return fmt.Errorf("it has %s %s where a string is expected", article, kind.Value)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("it ends in the middle")
+		return errors.New("it is truncated")
 	}
 	return err
 }
@@ -165,7 +165,7 @@ func decodeTime(dec *json.Decoder) (time.Time, error) {
 	}
 	t, err := parseTime(*text)
 	if err != nil {
-		return t, fmt.Errorf("%.40q is no time such as 2026-12-15T10:00:00Z", *text)
+		return t, fmt.Errorf("%.40q is not a time such as 2026-12-15T10:00:00Z", *text)
 	}
 	return t, nil
 }
@@ -213,7 +213,7 @@ func BrokenText(b []byte) (why string) {
 			r := escaped(b[i+2 : i+6])
 			if utf16.IsSurrogate(r) {
 				if next+6 > len(b) || b[next] != '\\' || b[next+1] != 'u' || utf16.DecodeRune(r, escaped(b[next+2:next+6])) == utf8.RuneError {
-					return fmt.Sprintf("half a character, \\u%s", b[i+2:i+6])
+					return fmt.Sprintf("an unpaired surrogate, \\u%s", b[i+2:i+6])
 				}
 				next += 6
 			}
@@ -248,7 +248,7 @@ func ParseLabels(typ string, headers []string) (aof.Entry, error) {
 	for _, h := range headers {
 		name, value, whole := strings.Cut(h, "=")
 		if !whole {
-			return e, fmt.Errorf("%w: a header is NAME=VALUE, not %.40q", aof.ErrInvalid, h)
+			return e, fmt.Errorf("%w: a header must be NAME=VALUE, not %.40q", aof.ErrInvalid, h)
 		}
 		e.Headers = append(e.Headers, aof.Header{Name: name, Value: value})
 	}

@@ -1,26 +1,26 @@
-# Alerts for programs that publish their store with package aofprom; docs/operations/monitoring.md tells how to use them.
-# `make alerts` runs them on stores to which it does what each alert is about. Wake somebody for severity "page"; the
-# others can wait until morning.
+# Alerts for `aof serve` and for programs that export metrics with package aofprom: see docs/operations/monitoring.md.
+# `make alerts` tests each rule against a real store with the corresponding fault. Alerts with severity "page" need
+# immediate attention; the others can wait until working hours.
 groups:
   - name: aof
     rules:
       - alert: AofDown
-        # Only targets that have had a store within the last month.
+        # Limited to targets that have exported aof metrics within the last 30 days.
         expr: up == 0 and on (job, instance) present_over_time(aof_streams[30d])
         for: 2m
         labels:
           severity: page
         annotations:
-          summary: "{{ $labels.instance }} has a store and cannot be scraped"
+          summary: "{{ $labels.instance }} cannot be scraped"
           runbook: docs/runbook.md#the-program-is-not-scraped
 
       - alert: AofRestarts
-        # A program that ends soon after each start is never away for long.
+        # Detects a crash loop, in which the program is never down long enough for AofDown.
         expr: changes(up[30m]) > 5 and on (job, instance) present_over_time(aof_streams[30d])
         labels:
           severity: page
         annotations:
-          summary: "{{ $labels.instance }} has a store, and was away several times in half an hour"
+          summary: "{{ $labels.instance }} has gone down several times in 30 minutes"
           runbook: docs/runbook.md#the-program-is-not-scraped
 
       - alert: AofReadOnly
@@ -28,7 +28,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: "The store in {{ $labels.instance }} accepts no appends until it is opened again"
+          summary: "The store in {{ $labels.instance }} is read-only until it is reopened"
           runbook: docs/runbook.md#appends-fail-read-only
 
       - alert: AofFull
@@ -37,11 +37,11 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: "The store in {{ $labels.instance }} has no room for appends"
+          summary: "The store in {{ $labels.instance }} is full, and appends fail"
           runbook: docs/runbook.md#appends-fail-full
 
       - alert: AofFillsUp
-        # What can be freed does not count: a healthy store uses all of its budget.
+        # Space that can be freed is excluded, because a healthy store uses its whole budget.
         expr: |
           predict_linear(aof_disk_needed_bytes[1h], 4 * 3600) > aof_disk_budget_bytes
             and aof_disk_needed_bytes > aof_disk_budget_bytes / 2
@@ -49,17 +49,17 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "At the rate of the last hour, the {{ $labels.tier }} budget of {{ $labels.instance }} is used up within 4 hours"
+          summary: "The {{ $labels.tier }} budget of {{ $labels.instance }} will be exhausted within 4 hours"
           runbook: docs/runbook.md#appends-fail-full
 
       - alert: AofDiskFills
-        # This and the other rules with aof_finding are what the page says. They need aofprom.Requests.
+        # Rules that use aof_finding mirror the health checks, and require aofprom.Requests.
         expr: max by (job, instance) (aof_finding{kind=~"disk|fills-up"}) == 1
         for: 2m
         labels:
           severity: ticket
         annotations:
-          summary: "The disk of {{ $labels.instance }} is 85 % full, or its store has no room within 4 hours: its page says who takes it"
+          summary: "The disk of {{ $labels.instance }} is 85 % full, or its store will be full within 4 hours"
           runbook: docs/runbook.md#appends-fail-full
 
       - alert: AofSilent
@@ -67,26 +67,26 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "Streams of {{ $labels.instance }} that had records in each minute have had none for ten: its page names them"
+          summary: "Streams of {{ $labels.instance }} that had records every minute have been silent for 10 minutes"
           runbook: docs/runbook.md#a-stream-is-silent
 
       - alert: AofFinding
-        # The kinds that have no rule of their own.
+        # Health checks without a dedicated rule.
         expr: aof_finding{kind=~"backup|bucket|certificate|clock|follower-kept|same-name|sender-gap|sender-silent|stale|surge|tokens-differ|unchecked|unsent|upload-interval"} == 1
         for: 5m
         labels:
           severity: ticket
         annotations:
-          summary: "The page of {{ $labels.instance }} names a problem of the kind {{ $labels.kind }}, and what to do"
+          summary: "Health check {{ $labels.kind }} reports a problem on {{ $labels.instance }}: run aof status"
           runbook: docs/runbook.md#runbook
 
       - alert: AofDamage
-        # Until the damage is over, and for an hour after a write that failed.
+        # Fires until the damage is repaired, and for an hour after a failed write.
         expr: aof_damage > 0 or increase(aof_write_failures_total[1h]) > 0
         labels:
           severity: ticket
         annotations:
-          summary: "Something that {{ $labels.instance }} has stored is damaged, or a write failed: its page says what"
+          summary: "{{ $labels.instance }} has damaged data, or a write failed: run aof status"
           runbook: docs/runbook.md#verify-reports-damage
 
       - alert: AofNotUploading
@@ -99,13 +99,13 @@ groups:
           runbook: docs/runbook.md#the-upload-backlog-is-growing
 
       - alert: AofOnlyHere
-        # Without a bucket everything is only here, and there is no aof_upload_blocked.
+        # aof_upload_blocked is absent without a bucket, which excludes stores that never upload.
         expr: aof_only_here_seconds > 3600 and aof_upload_blocked
         for: 5m
         labels:
           severity: ticket
         annotations:
-          summary: "Records of {{ $labels.instance }} have had no copy in the bucket for {{ $value | humanizeDuration }}"
+          summary: "The upload backlog of {{ $labels.instance }} has waited for {{ $value | humanizeDuration }}"
           runbook: docs/runbook.md#the-upload-backlog-is-growing
 
       - alert: AofRetentionHeld
@@ -113,7 +113,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "{{ $labels.instance }} removes no records by age until somebody confirms it"
+          summary: "Retention by age is paused on {{ $labels.instance }} until it is confirmed"
           runbook: docs/runbook.md#old-records-are-not-removed
 
       - alert: AofSlowDisk
@@ -122,11 +122,11 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "One sync in a hundred takes {{ $value | humanizeDuration }} or more on the disk of {{ $labels.instance }}"
+          summary: "p99 fsync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           runbook: docs/runbook.md#syncs-are-slow
 
       - alert: AofErrors
-        # Refusals, such as 503 for a store that is full, are no errors of this kind, and have alerts of their own.
+        # Only status 500 counts. Other refusals, such as those of a full store, have separate alerts.
         expr: |
           sum by (job, instance) (rate(aof_http_requests_total{code="500"}[5m]))
             > 0.01 * sum by (job, instance) (rate(aof_http_requests_total[5m]))
@@ -134,17 +134,17 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "More than one request in a hundred to {{ $labels.instance }} ends in an error"
+          summary: "More than 1 % of requests to {{ $labels.instance }} fail with status 500"
           runbook: docs/runbook.md#requests-end-in-an-error
 
       - alert: AofRefused
-        # A client with a token that the server does not know, or that has expired, tries again and again. Somebody who mistypes one does not.
+        # A client that keeps retrying an unknown or expired token triggers this; a single typing error does not.
         expr: sum by (job, instance) (rate(aof_http_requests_total{code="401"}[5m])) > 0
         for: 10m
         labels:
           severity: ticket
         annotations:
-          summary: "{{ $labels.instance }} does not let clients in, and what they send does not arrive"
+          summary: "{{ $labels.instance }} is rejecting the tokens of clients, so their records are not stored"
           runbook: docs/runbook.md#clients-are-refused
 
       - alert: AofLeaseRunOut
@@ -154,7 +154,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: "{{ $labels.instance }} refuses appends, because its bucket has not renewed its lease"
+          summary: "{{ $labels.instance }} refuses appends, because its lease has expired"
           runbook: docs/runbook.md#the-lease-has-expired
 
       - alert: AofBucketBehind
@@ -163,7 +163,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "The bucket of {{ $labels.instance }} is behind: a takeover would take back more than usual"
+          summary: "The bucket of {{ $labels.instance }} is behind: a failover would roll back more records than usual"
           runbook: docs/runbook.md#the-lease-has-expired
 
       - alert: AofNoFollower
@@ -172,7 +172,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "No machine follows {{ $labels.instance }}: if it is lost, nobody takes over"
+          summary: "{{ $labels.instance }} has no follower, so failover is not possible"
           runbook: docs/runbook.md#no-follower-is-ready
 
       - alert: AofFollowerStuck
@@ -181,7 +181,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "The page of {{ $labels.instance }} says why the follower could not take over"
+          summary: "{{ $labels.instance }} reports that the follower cannot take over: run aof status"
           runbook: docs/runbook.md#no-follower-is-ready
 
       - alert: AofTakeover
@@ -189,7 +189,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "{{ $labels.instance }} has taken over from the other machine of its pair"
+          summary: "A failover has made {{ $labels.instance }} the leader"
           runbook: docs/runbook.md#a-failover-has-happened
 
       - alert: AofKept
@@ -197,5 +197,5 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "A takeover took back records, which {{ $labels.instance }} has kept"
+          summary: "{{ $labels.instance }} holds records that a failover rolled back"
           runbook: docs/runbook.md#a-failover-rolled-back-records

@@ -22,8 +22,9 @@ function buttons(heading, actions, may, done) {
   const allowed = actions().filter((a) => a.needs === null || may(a.needs));
   return el('section.actions', {'aria-label': heading}, el('h2', null, heading),
     el('div.buttons', null, allowed.map((a) => el(`button${a.danger ? '.danger' : ''}`, {type: 'button', onclick: () => open(actions().find((b) => b.name === a.name), done)}, `${a.name}…`))),
-    allowed.some((a) => a.needs) ? null : el('p.small', null, 'This page may change nothing here. The command ', el('code', null, 'aof'), ' on the machine of the store may. So may the page if your token has the right and the server allows it here: ',
-      el('code', null, 'aof serve'), ' does with ', el('code', null, '--remote-admin'), '.'));
+    allowed.some((a) => a.needs) ? null : el('p.small', null,
+      'To make changes here, you need a token with the permission, and a server started with ',
+      el('code', null, '--remote-admin'), '. You can also run ', el('code', null, 'aof'), " on the store's machine."));
 }
 
 function open(action, done) {
@@ -67,7 +68,7 @@ function open(action, done) {
       fill(plan, el('p.done', null, said));
       go.hidden = true;
     } catch (e) {
-      fill(plan, el('p.wrong', null, e.name === 'AbortError' ? 'Stopped. What was done until then stays done.' : e.message));
+      fill(plan, el('p.wrong', null, e.name === 'AbortError' ? 'Stopped. Completed work is not undone.' : e.message));
       for (const f of fields) f.input.disabled = false;
     }
     close.textContent = 'Close';
@@ -76,7 +77,8 @@ function open(action, done) {
   const box = el('dialog', {'aria-labelledby': 'action', onclose: () => { stop.abort(); box.remove(); }},
     el('form', {onsubmit: run}, el('h2', {id: 'action'}, action.name), el('p', null, action.about),
       fields.map((f) => el('label', null, f.label, f.input, f.hint ? el('span.small', null, f.hint) : null)),
-      plan, el('p.small', null, 'The same in a shell, with --dir and the directory of the store, or with that in AOF_DIR:'), el('div.commands', null, line, copier('Copy', () => line.textContent)),
+      plan, el('p.small', null, "Equivalent command (add --dir, or set AOF_DIR to the store's directory):"),
+      el('div.commands', null, line, copier('Copy', () => line.textContent)),
       el('div.buttons', null, close, go)));
   document.body.append(box);
   box.showModal();
@@ -94,9 +96,9 @@ function progress(p) {
 /** What can be done with the whole store. */
 export function storeActions(app) {
   const store = () => app.store;
-  return buttons('Look after the store', () => [
+  return buttons('Maintenance', () => [
     {
-      name: 'Upload', needs: 'admin', about: 'Puts everything into the bucket that it lacks, also what is in journal files that are not full.',
+      name: 'Upload', needs: 'admin', about: 'Uploads all remaining records, including those in the open journal file.',
       plan: async () => store().bucket ? `${many(store().only_here_records, 'record')} (${size(store().only_here_bytes)}) would be uploaded.` : Promise.reject(new Error('This store has no bucket.')),
       command: () => command('upload', []), run: async (_, tell, stop) => {
         const r = await work('v1/store/upload', undefined, tell, stop);
@@ -104,10 +106,12 @@ export function storeActions(app) {
       },
     },
     {
-      name: 'Apply limits', needs: 'admin', danger: true, about: 'Removes the records that are beyond the limits of their streams.',
+      name: 'Apply retention', needs: 'admin', danger: true,
+        about: 'Removes records that exceed their retention limits.',
       plan: async () => {
         const due = await work('v1/store/retention', {dry_run: true}, () => {});
-        return [el('p', null, due.records ? `${many(due.records, 'record')} (${size(due.bytes)}) would be removed.` : 'Nothing is beyond its limits.'),
+        return [el('p', null, due.records ? `${many(due.records, 'record')} (${size(due.bytes)}) would be removed.`
+          : 'No records exceed their limits.'),
           el('ul.plain', null, due.expiries.slice(0, 10).map((e) => el('li', null, given(e.stream), `: ${many(e.records, 'record')}${e.held ? ', held back' : ''}`))),
           due.expiries.length > 10 ? `and ${many(due.expiries.length - 10 + (due.more_expiries ?? 0), 'more group')}` : null];
       },
@@ -117,12 +121,12 @@ export function storeActions(app) {
       },
     },
     {
-      name: 'Seal', needs: 'admin', about: 'Completes the open file of the journal, so that it can be compressed and uploaded.',
-      plan: async () => 'Nothing is removed; appends go on in the next file.', command: () => command('seal', []),
+      name: 'Seal', needs: 'admin', about: 'Closes the open journal file, so that it can be compressed and uploaded.',
+      plan: async () => 'Nothing is removed; appends continue in the next file.', command: () => command('seal', []),
       run: async (_, tell, stop) => `${many((await work('v1/store/seal', undefined, tell, stop)).sealed.length, 'file')} sealed.`,
     },
     {
-      name: 'Verify', needs: 'admin', about: 'Reads everything on the disk, and compares it with its checksums.',
+      name: 'Verify', needs: 'admin', about: 'Reads all data on the disk and checks its checksums.',
       plan: async () => `${size(store().hot_room.used + store().warm_room.used)} would be read. Nothing is changed.`, command: () => command('verify', []),
       run: async (_, tell, stop) => {
         const r = await work('v1/store/verify', {}, tell, stop);
@@ -133,7 +137,8 @@ export function storeActions(app) {
       },
     },
     {
-      name: 'Back up', needs: null, about: 'A backup is made by the command, while the store is used.', fields: [{name: 'dir', label: 'Directory', hint: 'a new one, best on another disk'}],
+      name: 'Back up', needs: null, about: 'Run this command to back up the store while it is in use.',
+      fields: [{name: 'dir', label: 'Directory', hint: 'a new directory, preferably on another disk'}],
       plan: async () => `${size(store().hot_room.needed + store().warm_room.used)} would be copied.`, command: ({dir}) => command('backup', [], dir || 'DIR'),
     },
   ], (right) => app.may(right), () => app.act(() => app.lookAtStore()));
@@ -144,7 +149,8 @@ const most = 20; // ranges of damage that are shown
 // Whose records are damaged, and where. The command names all. What had another copy may be whole again by now.
 function damaged(r, isMended) {
   const all = r.damage.length + (r.more_damage ?? 0), is = isMended ? ['was', 'were'] : ['is', 'are'];
-  return [`${many(all, 'range')} ${is[all === 1 ? 0 : 1]} damaged. ${isMended ? 'The store has replaced it from another copy: no record is lost.' : 'All other records can be read.'}`,
+  return [`${many(all, 'range')} ${is[all === 1 ? 0 : 1]} damaged. `
+    + (isMended ? 'The store has repaired the damage from another copy.' : 'All other records can be read.'),
     el('ul.plain', null, r.damage.slice(0, most).map((d) => el('li', null, d.first ? [given(d.stream), `, records ${count(d.first)} to ${count(d.last)}: `] : null, visible(`${d.file}: ${d.problem}`)))),
     all > most ? `and ${many(all - most, 'more range')}` : null];
 }
@@ -152,19 +158,22 @@ function damaged(r, isMended) {
 const seqField = (name, label, hint, value) => ({name, label, hint, value, required: true});
 
 function whole(text, what) {
-  if (!/^\d+$/.test(text) || Number(text) < 1) throw new Error(`${what} is the number of a record, from 1 on.`);
+  if (!/^\d+$/.test(text) || Number(text) < 1) throw new Error(`${what} must be a sequence number of 1 or more.`);
   return Number(text);
 }
 
 /** What can be done with a stream, of which current tells how it is. */
-export function streamActions(current, places, may, done) { return buttons('Change this stream', () => streamActionsOf(current(), places()), may, done); }
+export function streamActions(current, places, may,
+  done) { return buttons('Manage this stream', () => streamActionsOf(current(), places()), may, done); }
 
 function streamActionsOf(info, places) {
   const name = info.name;
   const inTier = (tier) => places.reduce((sum, p) => sum + (p[tier] ?? 0), 0);
   return [
     {
-      name: 'Trim', needs: 'trim', danger: true, about: 'Removes the oldest records for good.', fields: [seqField('before', 'Remove all records before', 'the number of the first record that stays', String(info.first))],
+      name: 'Trim', needs: 'trim', danger: true, about: 'Permanently removes the oldest records.',
+      fields: [seqField('before', 'Remove all records before', 'the first sequence number to keep',
+        String(info.first))],
       plan: async ({before}) => {
         const r = await ask(streamPath(name, '/trim'), {method: 'POST', body: {before: whole(before, 'Before'), dry_run: true}});
         return r.records ? `${many(r.records, 'record')} would be removed, about ${size(info.size * Math.min(1, r.records / info.records))}.` : 'Nothing would be removed.';
@@ -173,40 +182,48 @@ function streamActionsOf(info, places) {
       run: async ({before}) => `${many((await ask(streamPath(name, '/trim'), {method: 'POST', body: {before: whole(before, 'Before')}})).records, 'record')} removed.`,
     },
     {
-      name: 'Set limits', needs: 'trim', danger: true, about: 'Older records are removed by the store itself. What is beyond one of the limits goes; an empty field is no limit.',
+      name: 'Set retention', needs: 'trim', danger: true,
+      about: 'The store automatically removes old records that exceed any limit. An empty field means no limit.',
       fields: [{name: 'age', label: 'Keep for', hint: 'such as 30d or 12h', value: age(info.limits.max_age_seconds)},
         {name: 'bytes', label: 'Keep at most', hint: 'bytes', value: info.limits.max_bytes ? String(info.limits.max_bytes) : ''},
         {name: 'records', label: 'Keep at most', hint: 'records', value: info.limits.max_records ? String(info.limits.max_records) : ''}],
       plan: async (v) => {
         if (!v.age && !v.bytes && !v.records) return 'Everything is kept.';
         const due = await beyond(info, places, v);
-        return due ? `About ${many(due, 'record')} of ${count(info.records)} are beyond these limits, and are removed soon after.` : 'Nothing is beyond these limits yet. What will be is removed by itself.';
+        return due ? `About ${many(due, 'record')} of ${count(info.records)} exceed these limits, and will be removed.`
+          : 'No records exceed these limits yet.';
       },
       command: (v) => command('retention', v.age || v.bytes || v.records ? ['age', 'bytes', 'records'].flatMap((l) => v[l] ? [`--max-${l}`, v[l]] : []) : ['--keep-all'], 'set', name),
       run: async (v) => {
         const {limits} = await ask(streamPath(name));
-        if (JSON.stringify(limits) !== JSON.stringify(info.limits)) throw new Error('Somebody has changed the limits since this window was opened. Close it, and look at them again.');
+        if (JSON.stringify(limits) !== JSON.stringify(info.limits)) {
+          throw new Error('The limits have changed since this dialog was opened. Close it and review them.');
+        }
         await ask(streamPath(name, '/retention'), {method: 'PUT', body: limitsOf(v)});
         return 'The limits are set.';
       },
     },
     {
-      name: 'Bring back', needs: 'admin', about: 'Copies records that are only in the bucket to the disk, where they are read quickly.',
-      plan: async () => inTier('cold') ? `${many(inTier('cold'), 'record')} would come back.` : 'Everything is on the disk already.', command: () => command('hydrate', [], name),
-      run: async (_, tell, stop) => `${many((await work(streamPath(name, '/hydrate'), {}, tell, stop)).packs, 'pack')} came back.`,
+      name: 'Hydrate', needs: 'admin', about: 'Downloads records that are only in the bucket, for faster reads.',
+      plan: async () => inTier('cold') ? `${many(inTier('cold'), 'record')} would be downloaded.`
+        : 'All records are already on the disk.', command: () => command('hydrate', [], name),
+      run: async (_, tell, stop) => `${many((await work(streamPath(name, '/hydrate'), {}, tell, stop)).packs, 'pack')} downloaded.`,
     },
     {
-      name: 'Evict', needs: 'admin', about: 'Removes from the disk what the bucket has as well. It can still be read, more slowly.',
-      plan: async () => `${many(inTier('warm'), 'record')} are in packs on the disk. Those that the bucket has would be removed from it.`, command: () => command('evict', [], name),
+      name: 'Evict', needs: 'admin', about: 'Removes uploaded packs from the disk. Reads then use the bucket.',
+      plan: async () => `${many(inTier('warm'), 'record')} are in packs on the disk. Uploaded packs would be evicted.`,
+      command: () => command('evict', [], name),
       run: async (_, tell, stop) => {
         const r = await work(streamPath(name, '/evict'), {}, tell, stop);
-        return `${size(r.bytes)} came free${r.kept.length ? `; ${many(r.kept.length + (r.more_kept ?? 0), 'pack')} stayed: ${r.kept[0].why}` : ''}.`;
+        return `${size(r.bytes)} freed${r.kept.length
+          ? `; ${many(r.kept.length + (r.more_kept ?? 0), 'pack')} kept: ${r.kept[0].why}` : ''}.`;
       },
     },
     {
-      name: 'Delete', needs: 'delete', danger: true, about: 'Deletes the stream with all its records, for good.', fields: [{name: 'name', label: 'Type the name of the stream', required: true}],
+      name: 'Delete', needs: 'delete', danger: true, about: 'Permanently deletes the stream and all its records.',
+      fields: [{name: 'name', label: 'Type the name of the stream', required: true}],
       plan: async (v) => {
-        if (typed(v.name) !== typed(name)) throw new Error('That is not its name yet.');
+        if (typed(v.name) !== typed(name)) throw new Error('The name does not match.');
         return `${count(info.records)} records (${size(info.size)}) would be deleted.`;
       },
       command: () => command('rm', [], name),
@@ -240,7 +257,7 @@ async function beyond(info, places, v) {
     }
   }
   if (v.age) {
-    if (!/^[\d.]+ *[a-z]/.test(v.age)) throw new Error('An age is such as 12h or 30d.');
+    if (!/^[\d.]+ *[a-z]/.test(v.age)) throw new Error('Enter an age such as 12h or 30d.');
     const text = await (await send(streamPath(info.name, '/records', {since: v.age, limit: 1, cut: 1}), {headers: {Accept: 'application/x-ndjson'}})).text();
     stays = Math.max(stays, text.trim() ? JSON.parse(text).seq : info.next);
   }
@@ -252,7 +269,7 @@ function limitsOf(v) {
   if (v.age) limits.max_age = v.age;
   for (const name of ['bytes', 'records']) {
     if (!v[name]) continue;
-    if (!/^\d+$/.test(v[name])) throw new Error(`The limit in ${name} is a whole number.`);
+    if (!/^\d+$/.test(v[name])) throw new Error(`The limit in ${name} must be a whole number.`);
     limits[`max_${name}`] = Number(v[name]);
   }
   return limits;

@@ -5,7 +5,7 @@ import {clock, now} from './words.js';
 /** What the server answered when it did not do what was asked for. Its fields are those of docs/reference/http.md. */
 export class Problem extends Error {
   constructor(fields, status) {
-    super(fields.detail || fields.title || `The server answered with status ${status}.`);
+    super(fields.detail || fields.title || `The server responded with status ${status}.`);
     Object.assign(this, fields, {status});
   }
 }
@@ -65,7 +65,7 @@ export async function send(path, {method = 'GET', body, headers = {}, signal} = 
   try {
     fields = JSON.parse(text);
   } catch { // something between the page and the server answered
-    fields = {detail: `Something in front of the server answered with status ${answer.status}.`, kind: 'foreign', retry: answer.status >= 500};
+    fields = {detail: `A proxy responded with status ${answer.status}.`, kind: 'foreign', retry: answer.status >= 500};
   }
   throw new Problem(fields, answer.status);
 }
@@ -89,7 +89,7 @@ export async function work(path, body, progress, signal) {
       if (said.report) return said.report;
       if (said.progress) progress(said.progress);
     }
-    if (done) throw new Error('The connection broke off. What was done until then stays done.');
+    if (done) throw new Error('The connection was lost. Work already completed is not undone.');
   }
 }
 

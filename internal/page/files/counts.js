@@ -15,12 +15,15 @@ export class Counts {
     this.picture = el('svg', {preserveAspectRatio: 'none', 'aria-hidden': 'true'});
     this.chosen = el('div.chosen', {hidden: true});
     this.here = el('div.here', {hidden: true});
-    this.frame = el('div.bars', {role: 'slider', tabindex: 0, 'aria-label': 'Lines over time. Enter goes there, and Shift with the arrows chooses a span', 'aria-valuenow': 0,
+    this.frame = el('div.bars', {role: 'slider', tabindex: 0,
+      'aria-label': 'Lines over time. Press Enter to go to a time, or Shift and an arrow key to select a range',
+      'aria-valuenow': 0,
       onpointerdown: (e) => this.press(e), onpointermove: (e) => this.point(this.under(e)), onpointerup: (e) => this.lift(e), onkeydown: (e) => this.key(e),
       onpointercancel: () => this.rest(), onpointerleave: () => this.rest(), onblur: () => this.rest()}, this.picture, this.chosen, this.here);
     [this.from, this.said, this.to] = [el('span'), el('span.sum', null, 'Counting…'), el('span')];
     this.further = el('button.link', {type: 'button', hidden: true, onclick: () => this.count()}, 'Count further');
-    this.node = el('section.counts', {'aria-label': 'How many there were'}, this.frame, el('p.axis', null, this.from, el('span', null, this.said, ' ', this.further), this.to));
+    this.node = el('section.counts', {'aria-label': 'Line counts'}, this.frame,
+      el('p.axis', null, this.from, el('span', null, this.said, ' ', this.further), this.to));
   }
 
   leave() { this.left = true; }
@@ -44,7 +47,7 @@ export class Counts {
     }
     this.busy = false;
     this.draw();
-    if (failed) say(this.said, `Not all is counted: ${failed.status ? failed.message : 'the server does not answer'}.`);
+    if (failed) say(this.said, `The counts are incomplete: ${failed.status ? failed.message : 'no response'}.`);
   }
 
   // The first answer says where the bars begin and how many there are.
@@ -104,7 +107,8 @@ export class Counts {
     const [from, to] = this.span(), is = this.at >= 0;
     const far = this.ended ? '' : `, ${this.busy ? 'counting' : `${size(this.read)} counted`}${this.reached ? ` back to ${moment(this.reached)}` : ''}`;
     const text = is ? `${moment(this.timeOf(from))}, ${exactly((to + 1 - from) * this.step / 1000)}: ${this.words(from, to)}`
-      : `${this.words(0, this.length)}${far}${this.others ? `; ${count(this.others)} more at stray times` : ''}${this.damaged ? `; ${count(this.damaged)} damaged` : ''}`;
+      : `${this.words(0, this.length)}${far}${this.others ? `; ${count(this.others)} more outside the chart` : ''}`
+        + (this.damaged ? `; ${count(this.damaged)} damaged` : '');
     say(this.said, text);
     this.frame.setAttribute('aria-valuetext', text);
     this.frame.setAttribute('aria-valuenow', Math.max(0, this.at));

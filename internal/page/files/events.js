@@ -15,10 +15,13 @@ export class Events {
     this.after = 0;
     this.all = [];
     this.only = el('input', {type: 'checkbox', checked: params.has('todo'), onchange: () => this.show()});
-    this.filter = el('input', {type: 'search', id: 'filter', placeholder: 'Kind, file or text', 'aria-label': 'Show events with this', autocomplete: 'off', oninput: () => this.show()});
+    this.filter = el('input', {type: 'search', id: 'filter', placeholder: 'Kind, file or text',
+      'aria-label': 'Filter events',
+      autocomplete: 'off', oninput: () => this.show()});
     this.list = el('ol.events');
     this.told = el('p.small', {role: 'status'});
-    this.node = el('div', null, el('h1', null, 'Store events'), el('div.tools', null, this.filter, el('label.check', null, this.only, 'Only those to look at'), this.told), this.list);
+    this.node = el('div', null, el('h1', null, 'Store events'), el('div.tools', null, this.filter,
+      el('label.check', null, this.only, 'Only events that need attention'), this.told), this.list);
   }
 
   async begin() {
@@ -46,7 +49,9 @@ export class Events {
     const todo = (e) => this.advice?.get(e.event)?.todo ?? '';
     const matters = (e) => e.error || !/^nothing/i.test(todo(e));
     const shown = this.all.filter((e) => (!this.only.checked || matters(e)) && (!text || JSON.stringify(e).toLowerCase().includes(text)));
-    say(this.told, shown.length || !this.all.length ? `${many(shown.length, 'event')}${shown.length < this.all.length ? ` of ${many(this.all.length, 'event')}` : ''}` : `None of the last ${many(this.all.length, 'event')} needs anybody.`);
+    say(this.told, shown.length || !this.all.length
+      ? `${many(shown.length, 'event')}${shown.length < this.all.length ? ` of ${many(this.all.length, 'event')}` : ''}`
+      : `None of the last ${many(this.all.length, 'event')} needs attention.`);
     fill(this.list, joined(shown).map(({e, times}) => el(`li${e.error ? '.error' : ''}`, null,
       el('time', {datetime: e.time}, moment(e.time)), el('strong', null, e.event, times > 1 ? ` × ${times}` : ''), el('span.about', null, [e.file ? `file ${e.file}` : '', e.pack ? `pack ${e.pack}` : ''].filter(Boolean).join(', ')),
       el('div.text', null, e.error ? el('p.wrong', null, visible(local(e.why))) : null, e.detail ? el('p', null, visible(local(e.detail))) : null,

@@ -17,7 +17,7 @@ export const idOf = (line) => `${line.stream}.${line.first}`;
  */
 export function rowOf(line, view) {
   const name = view.named ? [el('bdi.from', null, visible(line.name)), ' '] : null;
-  const when = el('a.when', {href: view.around(line), title: 'Show what happened around it'}, shortTime(line.time));
+  const when = el('a.when', {href: view.around(line), title: 'Show surrounding lines'}, shortTime(line.time));
   const more = line.records?.length > 1 ? [el('span.folded', null, `+${line.records.length - 1}`, el('span.away', null, ' more')), ' '] : null;
   const box = line.damaged
     ? el('p.text', null, name, `${line.first === line.last ? `Record ${count(line.first)} is` : `Records ${count(line.first)} to ${count(line.last)} are`} damaged, and cannot be read.`)
@@ -34,12 +34,13 @@ function shortTime(time) {
 
 // The text of the row. If the hit would lie beyond the row or in a later record, the row skips to it. So it does to a crash behind a harmless line.
 function summary(line, {text, isHit, columns}) {
-  const rows = line.records.map((r) => textOf(r) === null ? `(${size(r.bytes ?? atob(r.data_base64).length)}, no text)` : textOf(r));
+  const rows = line.records.map((r) => textOf(r) === null ? `(${size(r.bytes ?? atob(r.data_base64).length)}, binary)`
+    : textOf(r));
   const [first] = line.records;
   const head = oneRow([first.type, brief(rows[0], line.time) ?? withoutTime(rows[0], line.time)].filter(Boolean).join(' ')) || '(empty)';
   const find = (row) => text ? row.search(pattern(text)) : -1;
   const row = [head, ...rows.slice(1).map(oneRow)].find((r) => find(r) >= 0);
-  if (!row && isHit && line.records.some((r) => r.bytes)) return `(the hit is further on) ${head.slice(0, 400)}`;
+  if (!row && isHit && line.records.some((r) => r.bytes)) return `(the hit is later in the record) ${head.slice(0, 400)}`;
   const crash = !row && line.level === 'error' && !/err|fatal|crit|severe|panic|exception/i.test(head) && rows.slice(1).findLast((r) => /^\S*(Error|Exception)\b/.test(r));
   if (crash) return `${head.slice(0, Math.floor(columns * 0.4))} … ${oneRow(crash).slice(0, 400)}`;
   if (!row || row === head && find(row) + text.length < columns) return head.slice(0, 400);
@@ -71,9 +72,12 @@ function unfolded(line, view) {
   }}, 'Bytes');
   const total = line.records.reduce((sum, r) => sum + (r.bytes ?? lengthOf(r)), 0);
   const which = line.first === line.last ? `Record ${count(line.first)}` : `Records ${count(line.first)} to ${count(line.last)}`;
-  return el('div.unfolded', null, el('p.small.about', null, el('a', {href: view.around(line)}, 'What happened around it'),
+  return el('div.unfolded', null, el('p.small.about', null,
+    el('a', {href: view.around(line)}, 'Show surrounding lines'),
     el('span', null, `${which} of `, el('a', {href: `#/stream/${encodeURIComponent(line.name)}`}, given(line.name))),
-    el('span', null, `accepted ${moment(first.time, true)}`), first.event_time ? el('span', null, `own time ${moment(first.event_time, true)}`) : null, el('span', null, size(total)), bytes),
+    el('span', null, `appended ${moment(first.time, true)}`),
+    first.event_time ? el('span', null, `event time ${moment(first.event_time, true)}`) : null,
+    el('span', null, size(total)), bytes),
   labels(first), content);
 }
 
@@ -87,7 +91,7 @@ function rest(line, r, view, draw) {
     Object.assign(r, {data: undefined, data_base64: undefined, bytes: undefined, opened: true}, await answer.json());
     draw();
   });
-  const save = button('Save it', async () => {
+  const save = button('Download', async () => {
     const answer = await send(streamPath(line.name, `/records/${r.seq}`), {signal: new AbortController().signal});
     const link = el('a', {href: URL.createObjectURL(await answer.blob()), download: `record-${r.seq}`});
     link.click();

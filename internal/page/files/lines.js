@@ -164,10 +164,11 @@ export class Lines {
   say(end) {
     const searches = this.asked.contains || this.asked.errors, way = end.isNewer ? 'newer' : 'older';
     const far = end.reached ? `${end.isNewer ? 'up' : 'back'} to ${moment(end.reached)}` : '';
-    const spent = end.read >= mostRead && !end.ended, span = this.asked[end.isNewer ? 'until' : 'since'] ? ' in this span of time' : '';
-    say(end.said, end.busy && searches ? `Looking ${far}…` : spent ? `Looked through ${size(end.read)}, ${far}.`
+    const spent = end.read >= mostRead && !end.ended,
+      span = this.asked[end.isNewer ? 'until' : 'since'] ? ' in this time range' : '';
+    say(end.said, end.busy && searches ? `Searching ${far}…` : spent ? `Searched ${size(end.read)}, ${far}.`
       : end.ended ? `No ${way} ${searches ? 'hits' : 'lines'}${span}.` : '');
-    say(end.button, spent ? 'Look further' : end.isNewer ? end.ended ? 'Look again' : 'Newer' : 'Older');
+    say(end.button, spent ? 'Search further' : end.isNewer ? end.ended ? 'Check again' : 'Newer' : 'Older');
     end.button.hidden = end.ended && (!end.isNewer || Boolean(this.view.live || span));
   }
 

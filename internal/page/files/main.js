@@ -2,7 +2,7 @@
 
 import {ask, hasToken, query, signIn, signOut, tokenFromAddress} from './api.js';
 import {Events} from './events.js';
-import {el, fill, given} from './dom.js';
+import {el, fill, given, say} from './dom.js';
 import {Now} from './now.js';
 import {Records} from './records.js';
 import {Stream} from './stream.js';
@@ -12,6 +12,12 @@ import {clock, many, moment, now, zone} from './words.js';
 const every = 2000;     // milliseconds between requests while the page is seen
 const slowest = 15_000; // between those that fail
 const holds = 60_000;   // for which it counts that all was well
+
+// The text and the class of each role of a machine in a pair.
+const roles = {
+  leads: ['Leader', 'good'], follows: ['Follower', ''],
+  lapsed: ['Leader (lease expired)', 'bad'], unknown: ['Role unknown', 'notice'],
+};
 
 const screens = {now: Now, streams: Streams, events: Events, stream: Stream, records: Records};
 
@@ -29,7 +35,11 @@ class App {
     fill(document.querySelector('#zone'), el('span.away', null, 'All times are in '), offset, name === offset ? null : el('span.wide', null, ` ${name}`));
     addEventListener('hashchange', () => this.route());
     addEventListener('keydown', (e) => this.key(e));
-    document.addEventListener('visibilitychange', () => isSeen() ? this.now() : clearTimeout(this.timer));
+    document.addEventListener('visibilitychange', () => {
+      if (isSeen()) return this.now();
+      clearTimeout(this.timer);
+      return this.doubtRole();
+    });
   }
 
   may(right) { return this.rights.has(right); }
@@ -46,6 +56,7 @@ class App {
       const who = await ask('v1/caller');
       if (who.refused) return this.askToken(who.refused);
       this.rights = new Set(who.may);
+      this.showRole(who.role);
       this.answered();
     } catch (e) {
       this.failed(e);
@@ -57,7 +68,8 @@ class App {
   }
 
   drawNav() {
-    const all = [...(this.may('watch') ? [['now', 'Now']] : []), ['records', 'Records'], ['streams', 'Streams'], ...(this.may('watch') ? [['events', 'Store events']] : [])];
+    const all = [...(this.may('watch') ? [['now', 'Overview']] : []), ['records', 'Records'], ['streams', 'Streams'],
+      ...(this.may('watch') ? [['events', 'Store events']] : [])];
     this.tabs = new Map(all.map(([key, text]) => [key, el('a', {href: `#/${key}`}, text)]));
     fill(this.nav, el('strong.wide', {'aria-hidden': 'true'}, 'aof'), [...this.tabs.values()], hasToken() ? el('button.quiet', {type: 'button', onclick: () => { signOut(); location.reload(); }}, 'Sign out')
       : el('button.quiet', {type: 'button', onclick: () => this.askToken('', true)}, 'Sign in'));
@@ -131,20 +143,35 @@ class App {
   next() {
     this.count = (this.count ?? 0) + 1;
     if (!this.screen.begun) return this.begin();
-    return this.count % 5 === 0 ? this.lookAtStore() : this.screen.look();
+    return this.count % 5 === 0 || this.role === 'unknown' ? this.lookAtStore() : this.screen.look();
   }
 
   // Those who come back after a restart of the server do not come at once.
   pause() { return this.failures ? Math.min(slowest, every * 1.5 ** this.failures) * (0.7 + 0.6 * Math.random()) : every; }
 
   async lookAtStore() {
-    if (!this.may('watch')) return;
+    if (!this.may('watch')) { // every caller may learn the role
+      if (this.role) this.showRole((await ask('v1/caller')).role);
+      return;
+    }
     const store = await ask('v1/store');
     clock(store.time);
     this.store = store;
+    this.showRole(store.pair?.role);
     this.answered();
     this.screen?.onStore?.(store);
   }
+
+  /** Shows the machine's role in the header. A server that is not part of a pair has none. */
+  showRole(role) {
+    this.role = role;
+    const badge = document.querySelector('#role'), [text, kind] = roles[role] ?? ['', ''];
+    badge.className = kind;
+    say(badge, text);
+  }
+
+  // A failover may happen while the server is unreachable or the tab is hidden.
+  doubtRole() { if (this.role) this.showRole('unknown'); }
 
   answered() {
     this.failures = 0;
@@ -160,13 +187,17 @@ class App {
     if (e.status === 401) return this.askToken(e.message);
     if (e.status && e.status < 500 && e.kind !== 'foreign') return this.refused(e);
     this.failures++;
+    this.doubtRole();
     this.silentSince ??= now();
-    const why = e.status ? e.message : 'The server does not answer.';
-    this.tell('bad', `${why} Since ${moment(this.silentSince)}. Trying again.`);
+    const why = e.status ? e.message : 'The server is not responding.';
+    this.tell('bad', `${why} Since ${moment(this.silentSince)}. Retrying.`);
     document.body.classList.add('silent');
     this.silence.hidden = !this.screen;
-    fill(this.silence, el('p.what', null, why), el('p', null, 'Look whether its program runs. What stands below was so before; the page goes on by itself.'));
-    if (!this.main.children.length || this.main.querySelector('noscript')) fill(this.main, el('h1', null, 'The server does not answer'), el('p', null, 'The page goes on by itself as soon as it does.'));
+    fill(this.silence, el('p.what', null, why),
+      el('p', null, 'Check that the server is running. The data below is out of date. Reconnecting automatically.'));
+    if (!this.main.children.length || this.main.querySelector('noscript')) {
+      fill(this.main, el('h1', null, 'The server is not responding'), el('p', null, 'Reconnecting automatically.'));
+    }
     return undefined;
   }
 
@@ -174,7 +205,9 @@ class App {
   refused(e) {
     const name = this.screen?.name, missing = e.status === 404 && name !== undefined;
     fill(this.main, el('h1', null, missing ? ['There is no stream ', given(name)] : 'This cannot be shown'),
-      missing ? el('p', null, 'It was deleted, or never made. The page shows it as soon as it is there.') : el('p.wrong', null, e.message), el('p', null, el('a', {href: '#/streams'}, 'All streams')));
+      missing ? el('p', null, 'It was deleted or never created. It will appear here once it exists.')
+        : el('p.wrong', null, e.message),
+      el('p', null, el('a', {href: '#/streams'}, 'All streams')));
     this.screen = {name, begun: true, look: async () => {
       const [found] = missing ? (await ask(`v1/streams${query({prefix: name, limit: 1})}`)).streams : [];
       if (found?.name === name) await this.route();
@@ -203,9 +236,11 @@ class App {
       signIn(input.value, keep.checked);
       this.forget();
       this.start();
-    }}, el('h2', {id: 'sign-in'}, 'Which token?'), hasToken() ? el('p.wrong', null, why) : null,
-    el('p', null, el('code', null, 'aof serve'), ' puts the first one into the file ', el('code', null, 'first.token'), ' in the directory of the store. ', el('code', null, 'aof token create NAME --allow GRANT'), ' makes others.'),
-    el('label', {for: 'token'}, 'Token'), input, el('label.check', null, keep, 'Keep it in this browser'), el('div.buttons', null, el('button.go', {type: 'submit'}, 'Go on'))));
+    }}, el('h2', {id: 'sign-in'}, 'Sign in'), hasToken() ? el('p.wrong', null, why) : null,
+    el('p', null, el('code', null, 'aof serve'), ' writes the first token to ', el('code', null, 'first.token'),
+      " in the store's directory. Create more with ", el('code', null, 'aof token create NAME --allow GRANT'), '.'),
+    el('label', {for: 'token'}, 'Token'), input, el('label.check', null, keep, 'Remember in this browser'),
+    el('div.buttons', null, el('button.go', {type: 'submit'}, 'Continue'))));
     this.asksToken = box;
     document.body.append(box);
     box.showModal();
@@ -241,8 +276,11 @@ function decodeName(text) {
 }
 
 function help() {
-  const keys = [['/', 'type into the first field'], ['j, k', 'next and previous row'], ['Enter', 'unfold a record'], ['← →', 'the previous and the next bar or place; with Shift, a span of time'], ['Esc', 'leave a field or a window'], ['?', 'show this']];
-  const box = el('dialog', {'aria-labelledby': 'help', onclose: () => box.remove()}, el('h2', {id: 'help'}, 'Keys'),
+  const keys = [['/', 'focus the search field'], ['j, k', 'next and previous row'], ['Enter', 'expand a record'],
+    ['← →', 'previous and next bar or range; with Shift, select a time range'],
+    ['Esc', 'leave a field or close a dialog'], ['?', 'show this help']];
+  const box = el('dialog', {'aria-labelledby': 'help', onclose: () => box.remove()},
+    el('h2', {id: 'help'}, 'Shortcuts'),
     el('dl.facts', null, keys.map(([k, what]) => el('div', null, el('dt', null, el('kbd', null, k)), el('dd', null, what)))), el('form', {method: 'dialog'}, el('button.go', null, 'Close')));
   document.body.append(box);
   box.showModal();

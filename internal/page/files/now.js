@@ -11,7 +11,7 @@ import {showSending} from './sending.js';
 const queues = {
   prepare: ['file to prepare', 'files to prepare'], seal: ['file to seal', 'files to seal'], cut: ['file to compress', 'files to compress'],
   upload: ['pack to upload', 'packs to upload'], merge: ['pack to merge', 'packs to merge'], erase: ['object to delete', 'objects to delete'],
-  hydrate: ['pack to bring back', 'packs to bring back'],
+  hydrate: ['pack to hydrate', 'packs to hydrate'],
 };
 
 const ofStreams = ['damage', 'full', 'fills-up', 'surge', 'silent', 'held']; // findings that the list of streams marks
@@ -21,32 +21,34 @@ const sendersHold = 6000; // until the list of senders is asked for again
 const clocksDiffer = 60_000; // by more than that is told
 
 export class Now {
-  title = 'Now';
+  title = 'Overview';
 
   constructor(app) {
     this.app = app;
-    this.verdict = el('section.verdict', {'aria-label': 'Is it all right?'});
+    this.verdict = el('section.verdict', {'aria-label': 'Health'});
     this.bucket = el('p.bucket', {hidden: true});
     this.lease = el('p.lease.small', {hidden: true});
     this.start = el('p', {hidden: true});
     this.clocks = el('p.clocks.notice', {hidden: true});
     const plot = (title, text, ...series) => new Plot(title, text, series);
     const counted = (name, field) => ({name, between: 'none', pick: (s) => s[field] / this.seconds});
-    const per = (n) => `${rate(n)}/s`;
     this.plots = {
-      records: plot('Records', per, counted('Records a second', 'records')),
-      bytes: plot('Written', (n) => `${size(n)}/s`, counted('Bytes a second', 'bytes')),
-      latency: plot('Append takes', lasting, {name: 'Half take less', between: 'unknown', pick: (s) => s.append_p50_seconds},
-        {name: '99 of 100 take less', between: 'unknown', pick: (s) => s.append_p99_seconds}),
-      syncs: plot('Syncs', per, counted('Syncs a second', 'syncs')),
-      waiting: plot('Appends waiting', count, {name: 'Appends that wait for room', between: 'none', pick: (s) => s.waiting}),
+      records: plot('Records/s', rate, counted('Records/s', 'records')),
+      bytes: plot('Write rate', (n) => `${size(n)}/s`, counted('Bytes/s', 'bytes')),
+      latency: plot('Append latency', lasting, {name: 'p50', between: 'unknown', pick: (s) => s.append_p50_seconds},
+        {name: 'p99', between: 'unknown', pick: (s) => s.append_p99_seconds}),
+      syncs: plot('Fsyncs/s', rate, counted('Fsyncs/s', 'syncs')),
+      waiting: plot('Waiting appends', count, {name: 'Waiting for space', between: 'none', pick: (s) => s.waiting}),
     };
-    this.room = el('section.room', {'aria-label': 'Room'});
-    this.rest = el('section.rest', {'aria-label': 'Work and copies'});
-    this.sending = el('section.sending', {'aria-label': 'Sending', hidden: true});
-    this.noHistory = el('p.small', {hidden: true}, 'The program that has this store keeps no history, so the plots begin when the page was opened. See aofhttp.History.');
-    this.unknown = el('p.small', {hidden: true}, 'Grey: not known. No program ran then, or it was killed before it had saved its numbers.');
-    this.node = el('div', null, el('h1.away', null, 'Now'), this.clocks, this.bucket, this.lease, this.verdict, this.start, el('section.plots', {'aria-label': 'The last hour'}, Object.values(this.plots).map((p) => p.node)),
+    this.room = el('section.room', {'aria-label': 'Disk space'});
+    this.rest = el('section.rest', {'aria-label': 'Uploads and background work'});
+    this.sending = el('section.sending', {'aria-label': 'Store-and-forward', hidden: true});
+    this.noHistory = el('p.small', {hidden: true},
+      'This program records no history (see aofhttp.History), so the charts start when you opened the web UI.');
+    this.unknown = el('p.small', {hidden: true},
+      'Grey areas have no data: the server was not running, or was killed before it saved its statistics.');
+    this.node = el('div', null, el('h1.away', null, 'Overview'), this.clocks, this.bucket, this.lease, this.verdict,
+      this.start, el('section.plots', {'aria-label': 'The last hour'}, Object.values(this.plots).map((p) => p.node)),
       this.noHistory, this.unknown, el('div.halves', null, this.room, this.rest), this.sending, app.may('admin') || app.may('watch') ? storeActions(app) : null);
     this.seconds = 10;
     this.hour = new Hour(this.seconds);
@@ -105,12 +107,13 @@ export class Now {
       if (!this.own || seconds >= this.seconds * 0.9) this.before = s;
     }
     const {records, bytes, syncs} = this.current, took = this.hour.newestWith('append_p50_seconds');
-    const speed = (n, text) => n === undefined ? '–' : `${text(n)}/s`;
+    const speed = (n, text) => n === undefined ? '–' : text(n);
     this.plots.records.draw(this.hour, speed(records, rate));
-    this.plots.bytes.draw(this.hour, speed(bytes, size));
+    this.plots.bytes.draw(this.hour, speed(bytes, this.plots.bytes.text));
     this.plots.syncs.draw(this.hour, speed(syncs, rate));
     this.plots.waiting.draw(this.hour, count(s.waiting));
-    this.plots.latency.draw(this.hour, took ? lasting(took.append_p50_seconds) : '–', took && `99 of 100 take less than ${lasting(took.append_p99_seconds)} (dashed)`);
+    this.plots.latency.draw(this.hour, took ? `p50 ${lasting(took.append_p50_seconds)}` : '–',
+      took && `p99 ${lasting(took.append_p99_seconds)} (dashed)`);
     this.unknown.hidden = this.own || !this.hour.watched().includes(false);
     this.showRoom(s);
     this.showRest(s);
@@ -130,7 +133,8 @@ export class Now {
       this.whats = s.findings.map(() => el('p.what'));
       this.whys = s.findings.map(() => el('p.why'));
       const boxes = s.findings.map((f, i) => el(`article.finding.${f.urgent ? 'urgent' : 'notice'}`, null, this.whats[i], this.whys[i], el('p', null, inline(f.do)), steps(f.runbook),
-        el('p.more', null, ofStreams.includes(f.kind) ? el('a', {href: '#/streams'}, 'Which streams') : null, el('a', {href: '#/events?todo'}, 'What happened before'))));
+        el('p.more', null, ofStreams.includes(f.kind) ? el('a', {href: '#/streams'}, 'Affected streams') : null,
+          el('a', {href: '#/events?todo'}, 'Recent events'))));
       this.well = el('p.well');
       fill(this.verdict, s.findings.length ? boxes : el('div.finding.good', null, el('p.what', null, 'All is well.'), this.well));
     }
@@ -141,9 +145,11 @@ export class Now {
     if (!s.findings.length) say(this.well, wellText(s, this.hour));
     const ahead = aheadOfHere();
     this.clocks.hidden = Math.abs(ahead) < clocksDiffer;
-    say(this.clocks, `The clock of the server is ${lasting(Math.round(Math.abs(ahead) / 60_000) * 60)} ${ahead > 0 ? 'ahead of' : 'behind'} the one of this browser. Records get their times from the server.`);
+    say(this.clocks, `The server's clock is ${lasting(Math.round(Math.abs(ahead) / 60_000) * 60)} `
+      + `${ahead > 0 ? 'ahead of' : 'behind'} this browser's. Record timestamps come from the server.`);
     this.start.hidden = now() - Date.parse(s.started) > startHolds;
-    say(this.start, `The server was started ${ago(s.started)}, at ${moment(s.started)}.${s.killed ? ' The program before it had not closed the store, as after a crash, a kill or a loss of power.' : ''}`);
+    say(this.start, `The server started ${ago(s.started)}, at ${moment(s.started)}.`
+      + (s.killed ? ' The previous run did not shut down cleanly, for example after a crash or a power loss.' : ''));
   }
 
   showRoom(s) {
@@ -151,24 +157,28 @@ export class Now {
     const bar = (name, used, needed, limit, note) => rows.push(el('div.budget', null, el('div.label', null, el('span', null, name), el('span', null, `${size(used)} of ${size(limit)}`)),
       el('meter', {min: 0, max: limit, high: limit * 0.95, low: limit * 0.85, optimum: 0, value: Math.min(needed, limit), 'aria-label': `${name}: ${size(needed)} of ${size(limit)} are needed`}),
       note ? el('p.small', null, note) : null));
-    const needed = (r) => r.used > r.needed ? `${size(r.needed)} of it are needed; the rest is freed when there is need.` : null;
+    const needed = (r) => r.used > r.needed ? `${size(r.needed)} is needed; the rest is freed on demand.` : null;
     if (s.hot_room.limit) {
       const isFull = s.short && !s.disk_lacks;
-      bar('Journal', s.hot_room.used, isFull ? s.hot_room.limit : s.hot_room.needed, s.hot_room.limit, isFull ? 'What is left is too little for another file.' : needed(s.hot_room));
+      bar('Journal', s.hot_room.used, isFull ? s.hot_room.limit : s.hot_room.needed, s.hot_room.limit,
+        isFull ? 'The remaining space is too small for another file.' : needed(s.hot_room));
     }
     if (s.warm_room.limit) bar('Packs', s.warm_room.used, s.warm_room.needed, s.warm_room.limit, needed(s.warm_room));
     if (s.disk_bytes) {
       const own = s.hot_room.used + s.warm_room.used;
       const free = s.disk_free ?? 0; // it is left out where nothing is free
-      const lacks = s.disk_lacks ? `, and ${size(free + s.disk_lacks)} have to be for appends to go on` : '';
-      bar('Disk', s.disk_bytes - free, s.disk_lacks ? s.disk_bytes : s.disk_bytes - free, s.disk_bytes, `${size(free)} are free${lacks}. This store takes ${size(own)}${s.hot_room.limit ? '' : ', and has no budget of its own'}.`);
+      const lacks = s.disk_lacks ? `, but appends need ${size(free + s.disk_lacks)}` : '';
+      bar('Disk', s.disk_bytes - free, s.disk_lacks ? s.disk_bytes : s.disk_bytes - free, s.disk_bytes,
+        `${size(free)} free${lacks}. This store uses ${size(own)}${s.hot_room.limit ? '' : ' and has no budget'}.`);
     }
     const full = s.full_in_seconds;
     const isTight = s.findings.some((f) => ['disk', 'fills-up'].includes(f.kind));
     const isNew = now() - (this.hour.samples[0]?.id ?? 0) / 1000 < growthTold;
-    fill(this.room, el('h2', null, 'Room'), rows,
-      el('p', null, s.short ? 'There is no room for another file of the journal.' : full !== undefined ? `Full in ${full > 400 * 86400 ? 'more than a year' : lasting(full)}, if it goes on like this.`
-        : isTight ? 'The disk has little room left, however slowly the store grows.' : isNew ? 'When it will be full can be told ten minutes after the first records.' : 'It does not grow.'));
+    fill(this.room, el('h2', null, 'Disk space'), rows,
+      el('p', null, s.short ? 'There is no space for another journal file.'
+        : full !== undefined ? `Full in ${full > 400 * 86400 ? 'more than a year' : lasting(full)} at the current rate.`
+          : isTight ? 'The disk is nearly full.'
+            : isNew ? 'The disk forecast needs ten minutes of data.' : 'Disk usage is not growing.'));
   }
 
   showRest(s) {
@@ -178,14 +188,17 @@ export class Now {
     this.bucket.hidden = !line;
     fill(this.bucket, s.bucket_has ? sentence(visible(line)) : line ? `${visible(line)}.` : null); // a name keeps its case
     this.lease.hidden = !s.pair;
-    const role = { leads: 'the leader', lapsed: 'the leader, whose lease has run out' }[s.pair?.role] ?? 'a follower';
+    const role = { leads: 'the leader', lapsed: 'the leader, whose lease has expired' }[s.pair?.role] ?? 'a follower';
     say(this.lease, s.pair ? `This is ${visible(s.pair.name)}, ${role}. ${sentence(s.pair.warns)}` : '');
-    const copies = s.pair?.role === 'follows' ? ['Nothing of the log would be lost with this disk: this machine follows, and reads the bucket.'] : !s.bucket ? [`This store has no bucket: everything${s.sends ? ' that is not sent' : ''} is on this disk alone. `, el('strong', null, 'Make backups'), ': ', el('code', null, 'aof backup DIR')]
+    const copies = s.pair?.role === 'follows' ? ['No records would be lost: this follower replicates from the bucket.']
+      : !s.bucket ? [`This store has no bucket, so all ${s.sends ? 'unsent ' : ''}records are only on this disk. `,
+        el('strong', null, 'Make backups'), ': ', el('code', null, 'aof backup DIR')]
       : alone ? [el('strong', null, many(alone, 'record')), ` (${size(s.only_here_bytes)}) would be lost with this disk.`]
-        : s.upload_error ? ['Nothing would be lost with this disk, if the bucket still has what it got.'] : ['Nothing would be lost with this disk.'];
+        : s.upload_error ? ['Nothing would be lost with this disk, provided that the bucket is intact.']
+          : ['Nothing would be lost with this disk.'];
     const waiting = Object.entries(s.queues).filter(([, q]) => q.waiting);
     fill(this.rest, el('h2', null, 'If the disk is lost'), el('p', null, copies), s.bucket ? el('p.small', null, `The bucket ${s.upload_error ? 'should have' : 'has'} ${many(s.bucket_packs, 'pack')}, ${size(s.bucket_bytes)}.`) : null,
-      el('h2', null, 'Work that waits'),
+      el('h2', null, 'Background work'),
       waiting.length ? el('ul.plain', null, waiting.map(([name, q]) => el('li', null, many(q.waiting, ...queues[name] ?? [name]), q.oldest_seconds ? `, for ${lasting(q.oldest_seconds)}` : ''))) : el('p', null, 'None.'),
       s.pinned_by.length ? el('p', null, 'The oldest records of ', s.pinned_by.flatMap((n, i) => [i ? ', ' : '', el('a', {href: `#/stream/${encodeURIComponent(n)}`}, given(n))]), ' keep files from being removed.') : null);
   }
@@ -193,12 +206,15 @@ export class Now {
 
 function wellText(s, hour) {
   const took = hour.newestWith('append_p50_seconds'), last = hour.newestWith('records');
-  const came = s.per_second?.records || last && now() - last.id / 1000 < 20_000 ? 'records come in' : last ? `the last record came ${lasting((now() - last.id / 1000) / 1000)} ago` : 'no record came in the last hour, as far as is known';
+  const came = s.per_second?.records || last && now() - last.id / 1000 < 20_000 ? 'records are arriving'
+    : last ? `the last record arrived ${lasting((now() - last.id / 1000) / 1000)} ago`
+      : 'no appends were recorded in the last hour';
   if (s.pair?.role === 'follows') return `${many(s.streams, 'stream')}. This machine serves readers; appends go to ${visible(s.pair.leader ?? 'the leader')}.`;
-  const parts = [s.streams ? `${many(s.streams, 'stream')}; ${came}` : 'The store takes appends, and has no stream yet'];
-  if (took) parts.push(`a record is on the disk after ${lasting(took.append_p50_seconds)}`);
+  const parts = [s.streams ? `${many(s.streams, 'stream')}; ${came}` : 'The store is ready, and has no streams yet'];
+  if (took) parts.push(`p50 append latency is ${lasting(took.append_p50_seconds)}`);
   const at = (time) => moment(Date.parse(time)).slice(0, -3);
-  return `${parts.join('; ')}. ${s.verified ? `Everything on the disk was intact when it was verified, ${at(s.verified)}.` : `No damage has been met since ${at(s.watched)}. Not everything has been read since then: Verify does that.`}`;
+  return `${parts.join('; ')}. ` + (s.verified ? `All data on the disk was verified as intact at ${at(s.verified)}.`
+    : `No damage has been detected since ${at(s.watched)}. Use Verify to check all data.`);
 }
 
 // The steps of the runbook, fetched when they are opened.
@@ -208,7 +224,7 @@ function steps(heading) {
     try {
       box.append(el('div.manual', null, await section(heading)));
     } catch (e) {
-      box.append(el('p', null, `The steps cannot be read at present: ${e.message}`));
+      box.append(el('p', null, `The runbook cannot be loaded: ${e.message}`));
     }
   }}, el('summary', null, 'What to do, step by step'));
   return box;

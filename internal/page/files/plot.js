@@ -103,7 +103,8 @@ export class Plot {
     this.unknown.setAttribute('d', this.watched.map((is, i) => is ? '' : `M${x(i)} 0V100H${x(Math.max(0, i - 1))}V0Z`).join(''));
     say(this.top, most ? this.text(most) : '');
     if (!this.pointed) say(this.value, value);
-    this.picture.setAttribute('aria-label', `${this.title} over the last hour: ${value} now, ${this.text(most)} at most`);
+    this.picture.setAttribute('aria-label',
+      `${this.title} over the last hour: ${value} now, ${this.text(most)} at peak`);
   }
 
   point(event) {
@@ -115,7 +116,7 @@ export class Plot {
     this.cross.setAttribute('x1', at);
     this.cross.setAttribute('x2', at);
     this.node.classList.add('pointed');
-    say(this.value, `${moment(this.hour.timeOf(slot)).slice(0, -3)} · ${this.watched[slot] ? this.data.map((d) => d[slot] === null ? '–' : this.text(d[slot])).join(' / ') : 'not known'}`);
+    say(this.value, `${moment(this.hour.timeOf(slot)).slice(0, -3)} · ${this.watched[slot] ? this.data.map((d) => d[slot] === null ? '–' : this.text(d[slot])).join(' / ') : 'no data'}`);
   }
 
   leave() {
@@ -132,9 +133,9 @@ export class Plot {
       if (this.watched[i]) continue;
       const last = i;
       while (i > 0 && !this.watched[i - 1]) i--;
-      rows.push([`${moment(h.timeOf(i))} to ${moment(h.timeOf(last))}`, ...this.data.map(() => 'not known')]);
+      rows.push([`${moment(h.timeOf(i))} to ${moment(h.timeOf(last))}`, ...this.data.map(() => 'no data')]);
     }
-    return rows.length ? rows : [['The last hour', ...this.data.map(() => 'nothing')]];
+    return rows.length ? rows : [['The last hour', ...this.data.map(() => 'none')]];
   }
 }
 

@@ -59,7 +59,7 @@ export class Records {
     if (this.broken) return this.load();
     if (!this.state.live || !this.lines.begun) return this.app.lookAtStore();
     const came = await this.lines.follow();
-    if (came === false) return this.load('They come so fast that lines before these were left out. ');
+    if (came === false) return this.load('Lines are arriving too fast to display, so some were skipped. ');
     if (!this.counts.follow(came)) this.newCounts().count();
     return undefined;
   }
@@ -144,7 +144,7 @@ export class Records {
     });
     Object.assign(this, {note, marked: null, broken: false, loading: true, wanted: line ? '' : at});
     fill(this.below, lines.node);
-    say(this.told, q ? 'Looking…' : '');
+    say(this.told, q ? 'Searching…' : '');
     this.showWays();
     const stale = JSON.stringify(asked) !== JSON.stringify(this.counts?.asked) || !line && !at && !oldest || !this.counts.step;
     if (stale) this.newCounts();
@@ -152,7 +152,7 @@ export class Records {
     try {
       await lines.begin({line, at}, Boolean(oldest));
       if (lines !== this.lines) return;
-      if (mark && mark === line && !this.marked) this.note = 'That line is not there, or not in these streams. ';
+      if (mark && mark === line && !this.marked) this.note = 'That line was not found in these streams. ';
       this.changed();
       this.follows();
       if (stale) counts.count().then(() => counts.showTime(lines.middle()?.line.time));
@@ -161,7 +161,8 @@ export class Records {
       this.broken = name && e.status === 404 || ![400, 403, 404].includes(e.status) && !['corrupt', 'unavailable'].includes(e.kind);
       if (this.broken) throw e; // which is not about these lines
       fill(this.above);
-      fill(this.told, el('span.wrong', null, e.message), e.status === 404 ? '. A star stands for the rest of a name, as in web*.' : '');
+      fill(this.told, el('span.wrong', null, e.message),
+        e.status === 404 ? '. Use * to match a prefix, as in web*.' : '');
     } finally {
       if (lines === this.lines) this.loading = false;
     }
@@ -182,7 +183,7 @@ export class Records {
     const hits = mark && (q || errors) ? [way('Older hit', () => this.hop(false)), way('Newer hit', () => this.hop(true)), way('All hits', () => this.go({...nowhere, line: mark, at: this.marked?.line.time}))] : null;
     const had = [...this.ways.children].find((n) => n === document.activeElement)?.textContent;
     fill(this.ways, hits, way('Oldest', () => this.go({...nowhere, oldest: '1'})), way('Newest', () => this.go(nowhere)),
-      name ? el('a', {href: `#/stream/${encodeURIComponent(name)}`}, 'About the stream') : null,
+      name ? el('a', {href: `#/stream/${encodeURIComponent(name)}`}, 'Stream details') : null,
       el('span.wide', null, copier('Copy as aof cat', () => this.asCommand()), ' ', copier('Copy as curl', () => this.asCurl())));
     [...this.ways.children].find((n) => n.textContent === had)?.focus();
   }
@@ -197,7 +198,8 @@ export class Records {
         const hit = got.lines.find((l) => idOf(l) !== mark);
         if (hit && lines === this.lines) return this.go(around(hit), true);
       }
-      this.note = got.ended ? `There is no ${newer ? 'newer' : 'older'} hit. ` : `No hit as far as ${moment(got.reached)}: All hits looks further. `;
+      this.note = got.ended ? `There is no ${newer ? 'newer' : 'older'} hit. `
+        : `No hit as far as ${moment(got.reached)}. Choose All hits to search further. `;
       return this.changed();
     });
   }
@@ -208,16 +210,20 @@ export class Records {
     if (mark) this.marked = lines.rowAt(mark) ?? this.marked;
     this.marked?.setAttribute('aria-current', 'true');
     say(this.spoken, this.marked ? `Marked: ${moment(this.marked.line.time)} ${this.marked.querySelector('.text').textContent}` : '');
-    if (this.state.name && rows.length && rows[0].line.stream !== rows.at(-1).line.stream) this.note = 'The stream was deleted, and the newer lines are of a new one of its name. ';
+    if (this.state.name && rows.length && rows[0].line.stream !== rows.at(-1).line.stream) {
+      this.note = 'The stream was deleted and recreated; the newer lines belong to the new stream. ';
+    }
     const searches = !mark && (q || errors), left = lines.last?.streams_left_out;
     const what = `${errors ? 'error' : 'line'}${rows.length === 1 ? '' : 's'}${q ? ` with "${q}"` : ''}`;
     const all = lines.older.ended && lines.newer.ended, busy = !lines.begun || lines.older.busy || lines.newer.busy;
     const nearest = Math.min(...rows.map((r) => Math.abs(Date.parse(r.line.time) - Date.parse(this.wanted))));
     say(this.told, this.note + (live ? 'Live. ' : '') + (!busy && rows.length && nearest > 600_000 ? `Nothing at ${moment(this.wanted)}: these are the nearest. ` : '')
-      + (!rows.length ? busy ? 'Looking…' : lines.last?.streams === 0 ? 'There is no such stream that your token may read.' : `No ${searches ? what : 'lines'}${all ? '' : ' so far'}.`
-        : searches ? `${count(rows.length)} ${what}${all ? '' : ' listed'}.${innerWidth > 640 ? ' A click on a time shows what happened around it.' : ''}` : '')
+      + (!rows.length ? busy ? 'Searching…' : lines.last?.streams === 0 ? 'Your token can read no such stream.'
+        : `No ${searches ? what : 'lines'}${all ? '' : ' so far'}.`
+        : searches ? `${count(rows.length)} ${what}${all ? '' : ' listed'}.`
+          + (innerWidth > 640 ? ' Click a timestamp to see the surrounding lines.' : '') : '')
       + (searches && !busy ? advice(q, rows.length) : '')
-      + (left ? ` Only the ${lines.last.streams} streams that had records last: ${many(left, 'other')} left out.` : ''));
+      + (left ? ` Showing the ${lines.last.streams} most recently active streams; ${count(left)} omitted.` : ''));
     const middle = lines.middle();
     if (middle) this.counts.showTime(middle.line.time);
     clearTimeout(this.later);
@@ -252,17 +258,20 @@ export class Records {
 function placeOf(text, isOneStream) {
   const none = {since: '', until: ''}, [, seq] = /^#?(\d{1,18})$/.exec(text) ?? [], span = text ? parseSpan(text) : {};
   const line = `0.${Math.max(1, seq)}`;
-  if (seq) return isOneStream ? {...none, line, mark: line, live: ''} : {wrong: 'A number means a record of one stream. For a time, write 22:00 or 10pm.'};
-  if (!span) return {wrong: `"${text}" is no time. Times are such as 14:05, yesterday 9pm, 2026-12-15 10:00 or 2h; spans such as last night, since 2h or 18:00 to 22:00.`};
-  if (span.since >= span.until) return {wrong: 'That span ends before it begins.'};
-  if (span.at > now() + 86_400_000) return {wrong: 'That time has not come yet.'};
+  if (seq) return isOneStream ? {...none, line, mark: line, live: ''}
+    : {wrong: 'A sequence number requires a single stream. For a time, enter 22:00 or 10pm.'};
+  if (!span) return {wrong: `"${text}" is not a valid time. Try 14:05, yesterday 9pm, 2026-12-15 10:00 or 2h, `
+    + 'or a range such as last night, since 2h or 18:00 to 22:00.'};
+  if (span.since >= span.until) return {wrong: 'That range ends before it begins.'};
+  if (span.at > now() + 86_400_000) return {wrong: 'That time is in the future.'};
   return {since: iso(span.since), until: iso(span.until), at: iso(span.at), ...span.at || span.until ? {live: ''} : {}};
 }
 
 // A text is looked for as a whole and as it was stored, but a row shows the fields of JSON as name=value.
 function advice(text, found) {
   const [, value] = /^[\w.@-]+=(\S+)$/.exec(text) ?? [];
-  return value ? ` To find it in JSON too, look for ${value} alone.` : !found && /\S\s+\S/.test(text) ? ' The words have to stand together: try one of them.' : '';
+  return value ? ` To find it in JSON too, search for ${value} alone.`
+    : !found && /\S\s+\S/.test(text) ? ' The search matches the exact phrase: try a single word.' : '';
 }
 
 const around = (line) => ({...nowhere, line: idOf(line), at: line.time, mark: idOf(line)});

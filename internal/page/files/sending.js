@@ -17,15 +17,19 @@ export function showSending(node, sends = [], senders = []) {
 
 function server(to) {
   const far = to.unsent_records ? [el('strong', null, many(to.unsent_records, 'record')), to.unsent_records === 1 ? ' is not sent yet' : ' are not sent yet']
-    : to.kept_records ? `all is sent, and its bucket still lacks ${many(to.kept_records, 'record')}` : 'all is sent';
+    : to.kept_records ? `all records are sent, but it has yet to upload ${many(to.kept_records, 'record')}`
+      : 'all records are sent';
   return [
-    el('p', null, given(to.server), ': ', far, to.reached ? `. It last answered ${ago(to.reached)}.` : '. It has never answered.'),
+    el('p', null, given(to.server), ': ', far,
+      to.reached ? `. It last responded ${ago(to.reached)}.` : '. It has never responded.'),
     to.failure ? el('p.small', null, `The last attempt failed: ${visible(to.failure)}`) : null,
     to.stopped ? el('p', null, el('strong', null, 'Stopped'), ` ${ago(to.stopped_since)}: ${visible(to.stopped)}`) : null,
     to.names ? el('p.small', null, `Only these streams are sent: ${visible(to.names.join(', '))}`) : null,
     list([
-      ...(to.gaps ?? []).map((g) => ['The server lacks ', seqs(g), ' of ', stream(g.stream), ', and this store cannot give them any more.']),
-      ...(to.parted ?? []).map((p) => ['The server has another history of ', stream(p.stream), `. The records after ${count(p.after)} go into `, given(p.into), ' there.']),
+      ...(to.gaps ?? []).map((g) => ['The server lacks ', seqs(g), ' of ', stream(g.stream),
+        ', which this store can no longer supply.']),
+      ...(to.parted ?? []).map((p) => ['The server has a different history of ', stream(p.stream),
+        `. Records after ${count(p.after)} are stored in `, given(p.into), ' there.']),
     ], to.more),
   ];
 }
@@ -36,17 +40,20 @@ const most = 200; // rows, and a tenth of that for gaps and partings
 function table(senders) {
   const silent = senders.toSorted((a, b) => Date.parse(a.seen) - Date.parse(b.seen));
   const row = (s) => el('tr', null, el('th', {scope: 'row'}, named(s)), el('td.number', null, count(s.records)), el('td.number', null, size(s.bytes)),
-    el('td', null, s.newest ? ago(s.newest) : '–'), el('td', null, ago(s.seen), s.behind ? ', and has more' : ''));
+    el('td', null, s.newest ? ago(s.newest) : '–'), el('td', null, ago(s.seen), s.behind ? ' (more to send)' : ''));
   const shown = senders.length > most ? silent.slice(0, most) : senders;
   return [el('div.scroll', {tabindex: 0, role: 'region', 'aria-label': 'Stores that send here'}, el('table', null,
-    el('thead', null, el('tr', null, ['Sender', 'Records', 'Size', 'Newest record', 'Last heard'].map((h, i) => el(i === 1 || i === 2 ? 'th.number' : 'th', {scope: 'col'}, h)))),
+    el('thead', null, el('tr', null, ['Sender', 'Records', 'Size', 'Newest record', 'Last seen']
+      .map((h, i) => el(i === 1 || i === 2 ? 'th.number' : 'th', {scope: 'col'}, h)))),
     el('tbody', null, shown.map(row)))), senders.length > most ? el('p.small', null, `These are the ${most} of ${count(senders.length)} that have been silent longest.`) : null];
 }
 
 function troubles(senders) {
   const all = senders.flatMap((s) => [
-    ...(s.gaps ?? []).map((g) => [stream(g.stream), ' lacks ', seqs(g), ' of ', named(s), ', which cannot give them any more.']),
-    ...(s.parted ?? []).map((p) => [named(s), ` has a second history after its record ${count(p.after)}. That goes into `, stream(p.stream), '.']),
+    ...(s.gaps ?? []).map((g) => [stream(g.stream), ' lacks ', seqs(g), ' of ', named(s),
+      ', which can no longer supply them.']),
+    ...(s.parted ?? []).map((p) => [named(s), ` has diverged after its record ${count(p.after)}. `,
+      'Its later records are stored in ', stream(p.stream), '.']),
   ]);
   const total = senders.reduce((n, s) => n + (s.gap_count ?? 0) + (s.parted_count ?? 0), 0), shown = all.slice(0, most / 10);
   return list(shown, total - shown.length);

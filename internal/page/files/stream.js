@@ -44,15 +44,20 @@ export class Stream {
   }
 
   show(s) {
-    if (this.info && s.id !== this.info.id) fill(this.notes, el('p.wrong', null, `The stream was deleted, and there is a new one of its name. It was made ${ago(s.created)}.`));
+    if (this.info && s.id !== this.info.id) {
+      fill(this.notes, el('p.wrong', null, `The stream was deleted and recreated ${ago(s.created)}.`));
+    }
     const seconds = this.info ? (performance.now() - this.seen) / 1000 : 0;
     const speed = seconds > 0.5 && this.info.id === s.id ? `${rate((s.next - this.info.next) / seconds)} records/s` : '…';
     this.info = s;
     this.seen = performance.now();
     const pins = this.app.store?.pinned_by.includes(this.name);
-    const facts = [['Records', s.records ? `${count(s.records)} (${s.first} to ${s.durable})` : `none; the next will be ${s.next}`], ['Comes in', speed], ['Size', size(s.size)],
-      ['Last record', s.newest ? `${moment(s.newest)}, ${ago(s.newest)}` : '–'], ['Made', moment(s.created)], ['Keeps', limits(s.limits)],
-      ['Room', pins ? 'Its oldest records keep the oldest file from being removed.' : '']];
+    const facts = [['Records', s.records ? `${count(s.records)} (${s.first} to ${s.durable})`
+      : `none; the next will be ${s.next}`],
+      ['Append rate', speed], ['Size', size(s.size)],
+      ['Last record', s.newest ? `${moment(s.newest)}, ${ago(s.newest)}` : '–'], ['Created', moment(s.created)],
+      ['Retention', limits(s.limits)],
+      ['Disk space', pins ? 'Its oldest records keep the oldest file from being removed.' : '']];
     if (!this.values) {
       this.values = facts.map(() => el('dd'));
       fill(this.facts, facts.map(([name], i) => el('div', null, el('dt', null, name), this.values[i])));
@@ -66,7 +71,7 @@ export class Stream {
 
 function limits(l) {
   const parts = [l.max_age_seconds ? `records for ${exactly(l.max_age_seconds)}` : '', l.max_bytes ? `the newest ${size(l.max_bytes)}` : '', l.max_records ? `the newest ${many(l.max_records, 'record')}` : ''].filter(Boolean);
-  return parts.length ? parts.join(', and at most ') + (l.own ? '' : ' (as all streams)') : 'everything';
+  return parts.length ? parts.join(', and at most ') + (l.own ? '' : ' (store default)') : 'unlimited';
 }
 
 /** The strip from the oldest record to the newest. */
@@ -76,16 +81,20 @@ class Places {
     this.places = [];
     this.all = []; // the places of the whole stream
     this.at = -1;
-    this.strip = el('div.strip', {role: 'slider', tabindex: 0, 'aria-label': 'Places of the records, from the oldest to the newest',
+    this.strip = el('div.strip', {role: 'slider', tabindex: 0, 'aria-label': 'Record ranges, oldest first',
       onclick: (e) => this.choose([...this.strip.children].indexOf(e.target.closest('.cell'))),
       onpointermove: (e) => this.choose([...this.strip.children].indexOf(e.target.closest('.cell')), true), onkeydown: (e) => this.key(e)});
     this.told = el('div.told');
     this.legend = el('p.legend');
     const radio = (key, text) => el('label.check', null, el('input', {type: 'radio', name: 'scale', checked: key === 'records', onchange: () => { this.scale = key; this.draw(); }}), text);
     this.scale = 'records';
-    this.table = asTable('Places, as a table', ['Records', 'Newest', 'Size', 'Where', 'Bucket'], () => this.places.map((p) => [`${p.first} to ${p.last}`, moment(p.newest), size(p.bytes), where(p), p.only_here ? 'lacks some or all' : 'has them']));
+    this.table = asTable('Ranges, as a table', ['Records', 'Newest', 'Size', 'Tier', 'Bucket'],
+      () => this.places.map((p) => [`${p.first} to ${p.last}`, moment(p.newest), size(p.bytes), where(p),
+        p.only_here ? 'not fully uploaded' : 'uploaded']));
     this.whole = el('button', {type: 'button', hidden: true, onclick: () => stream.app.act(() => this.load())}, 'Show the whole stream');
-    this.node = el('section', {'aria-label': 'Where the records are'}, el('h2', null, 'Where the records are'), el('div.tools', null, radio('records', 'by number'), radio('time', 'by time'), radio('bytes', 'by size'), this.whole),
+    this.node = el('section', {'aria-label': 'Storage tiers'}, el('h2', null, 'Storage tiers'),
+      el('div.tools', null, radio('records', 'by number'), radio('time', 'by time'), radio('bytes', 'by size'),
+        this.whole),
       this.strip, el('div.ends', {'aria-hidden': 'true'}, el('span', null, 'oldest'), el('span', null, 'newest')), this.legend, this.told, this.table);
   }
 
@@ -112,7 +121,7 @@ class Places {
     this.strip.hidden = !this.places.length;
     const has = (tier) => this.places.some((p) => p[tier]);
     fill(this.legend, this.places.length ? tiers.filter(([t]) => has(t)).map(([t, text]) => el('span', null, el('i', {style: {background: `var(--${t})`}}), text)) : 'The stream has no records.',
-      has('only_here') && !noBucket ? el('span', null, el('i.only'), 'the bucket lacks it') : null);
+      has('only_here') && !noBucket ? el('span', null, el('i.only'), 'Not yet uploaded') : null);
     this.choose(Math.min(this.at < 0 ? this.places.length - 1 : this.at, this.places.length - 1));
   }
 
@@ -126,8 +135,11 @@ class Places {
     const files = [p.path && `read from ${p.path}`, p.pack && `pack ${p.pack}`, p.key && `object ${p.key}`, p.damage].filter(Boolean);
     fill(this.told, el('p', null, el('strong', null, `Records ${count(p.first)} to ${count(p.last)}`), ` · ${size(p.bytes)} · up to ${moment(p.newest)} · ${where(p)}`),
       files.length ? el('p.small', null, files.join(' · ')) : null,
-      el('p', null, el('a', {href: `#/records/${encodeURIComponent(this.stream.name)}?from=${p.first}`}, 'Show them'),
-        p.ranges ? [` · ${many(p.ranges, 'place')} side by side: `, el('button.link', {type: 'button', onclick: () => this.stream.app.act(() => this.load(p.first, p.last))}, 'look closer')] : null));
+      el('p', null, el('a', {href: `#/records/${encodeURIComponent(this.stream.name)}?from=${p.first}`},
+        'Show records'),
+        p.ranges ? [` · ${many(p.ranges, 'adjacent range')}: `,
+          el('button.link', {type: 'button', onclick: () => this.stream.app.act(() => this.load(p.first, p.last))},
+            'zoom in')] : null));
   }
 
   key(e) {

@@ -5,7 +5,10 @@ import {el, fill, given, say} from './dom.js';
 import {ago, count, many, rate, size} from './words.js';
 
 const page = 100;
-const troubles = {damage: ['bad', 'damaged'], full: ['bad', 'trimming it frees most'], surge: ['notice', 'much more than usual'], silent: ['notice', 'silent'], held: ['notice', 'old records wait']};
+const troubles = {
+  damage: ['bad', 'damaged'], full: ['bad', 'trim to free space'], surge: ['notice', 'unusually high volume'],
+  silent: ['notice', 'silent'], held: ['notice', 'retention held'],
+};
 const columns = [['rate', 'Records/s'], ['records', 'Records'], ['size', 'Size'], ['newest', 'Last record']];
 
 export class Streams {
@@ -15,13 +18,16 @@ export class Streams {
     this.app = app;
     this.sort = params.get('sort') ?? 'trouble'; // and those without by their rate
     this.skip = Number(params.get('skip') ?? 0);
-    this.filter = el('input', {type: 'search', id: 'filter', value: params.get('q') ?? '', placeholder: 'Part of a name', 'aria-label': 'Show streams with this in their name', autocomplete: 'off', spellcheck: 'false',
+    this.filter = el('input', {type: 'search', id: 'filter', value: params.get('q') ?? '',
+      placeholder: 'Filter by name', 'aria-label': 'Filter streams by name', autocomplete: 'off', spellcheck: 'false',
       oninput: () => { this.skip = 0; clearTimeout(this.later); this.later = setTimeout(() => this.again(), 150); }});
     this.heads = columns.map(([key, title]) => el('th.number', {scope: 'col'}, el('button.sort', {type: 'button', onclick: () => { this.sort = key; this.skip = 0; this.again(); }}, title)));
     this.nameHead = el('th', {scope: 'col'}, el('button.sort', {type: 'button', onclick: () => { this.sort = 'name'; this.skip = 0; this.again(); }}, 'Stream'));
     this.body = el('tbody');
     this.told = el('p.small', {role: 'status'});
-    this.first = el('button.link', {type: 'button', hidden: true, onclick: () => { this.sort = 'trouble'; this.skip = 0; this.again(); }}, 'Those with trouble first');
+    this.first = el('button.link', {type: 'button', hidden: true,
+      onclick: () => { this.sort = 'trouble'; this.skip = 0; this.again(); }},
+      'Show problems first');
     this.back = el('button', {type: 'button', onclick: () => { this.skip = Math.max(0, this.skip - page); this.again(); }}, 'Previous');
     this.on = el('button', {type: 'button', onclick: () => { this.skip += page; this.again(); }}, 'Next');
     this.rows = new Map();
@@ -62,9 +68,11 @@ export class Streams {
     const nodes = [...rows.values()].map((r) => r.node);
     if (nodes.length !== this.body.children.length || nodes.some((n, i) => this.body.children[i] !== n)) this.place(nodes);
     const last = this.skip + streams.length;
-    say(this.told, byName ? `By name, because there are too many to sort. ${next ? 'Type the beginning of a name to find others.' : ''}`
-      : total === 0 ? (this.filter.value ? 'No stream has this in its name.' : 'There is no stream yet, or none that your token may see.')
-        : `${total > page ? `${count(this.skip + 1)} to ${count(last)} of ` : ''}${many(total, 'stream')}${troubled ? `, ${count(troubled)} with trouble` : ''}`);
+    say(this.told, byName ? `Listed by name: there are too many to sort. ${next ? 'Type a prefix to find more.' : ''}`
+      : total === 0 ? (this.filter.value ? 'No stream name contains this text.'
+        : 'No streams are visible to your token.')
+        : `${total > page ? `${count(this.skip + 1)} to ${count(last)} of ` : ''}${many(total, 'stream')}`
+          + (troubled ? `, ${count(troubled)} with problems` : ''));
     this.first.hidden = !troubled || this.sort === 'trouble';
     this.back.parentElement.hidden = !(total > page);
     this.back.disabled = this.skip === 0;
