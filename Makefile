@@ -2,7 +2,7 @@
 # continuous integration run the same lines.
 
 .DEFAULT_GOAL := help
-.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-minio soak-seaweedfs soak-send upgrade alerts bench page bench-quick bench-find bench-against baseline demo man dist deb dist-test cross ci clean
+.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-minio soak-seaweedfs soak-send upgrade alerts bench page screenshot bench-quick bench-find bench-against baseline demo man dist deb dist-test cross ci clean
 
 BENCHTIME ?= 1s
 OUT ?= bench/results
@@ -56,8 +56,11 @@ alerts: ## Run the alerts of ops/prometheus on stores to which it does what each
 upgrade: ## Kill this version at each step of taking over a store of each release, and mix their servers and clients (Linux; needs the whole history)
 	AOF_UPGRADE=1 go test -count=1 -v -timeout 0 -run '^TestUpgrade$$' ./test/released
 
-page: ## How soon the page of the server is seen, with 1, 100 and 10,000 streams, and what it weighs
+page: ## Load time of the web UI with 1, 100 and 10,000 streams, and its size
 	AOF_PAGE=paint .ci/run page
+
+screenshot: ## Write docs/images/web-ui.png, the README's picture of the web UI, from a real pair (needs Node and Chromium)
+	cd internal/page/browser && { test -d node_modules || npm ci; } && node screenshot.js $(abspath docs/images/web-ui.png)
 
 bench: ## Benchmarks of the packages, then every row of docs/dev/benchmarks.md, about three hours; OUT=dir for the report
 	go test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) ./...

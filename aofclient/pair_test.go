@@ -318,7 +318,7 @@ func TestAFollowerThatRefusesTheTokenIsToldOfOnce(t *testing.T) {
 			kit.PassTime(time.Minute)
 		}
 	})
-	equal(t, strings.Count(log.text.String(), "refuses the token"), 1)
+	equal(t, strings.Count(log.text.String(), "rejects the token"), 1)
 }
 
 func TestTwoLeadersAreToldOfOnce(t *testing.T) {
@@ -331,7 +331,7 @@ func TestTwoLeadersAreToldOfOnce(t *testing.T) {
 			kit.PassTime(time.Minute)
 		}
 	})
-	equal(t, strings.Count(log.text.String(), "both machines say that they lead"), 1)
+	equal(t, strings.Count(log.text.String(), "both machines claim to be the leader"), 1)
 }
 
 func TestAddressesOfAPair(t *testing.T) {

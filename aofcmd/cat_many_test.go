@@ -82,7 +82,7 @@ func TestCatPrintsThoseStreamsThatSomebodyMayRead(t *testing.T) {
 	if r := run(t, f.url, "read:orders", "", "cat", "*"); r.code != exitDone || r.stdout != "orders\tone\n" {
 		t.Errorf("%+v", r)
 	}
-	if r := run(t, f.url, "read:orders", "", "cat", "orders", "secret"); r.code != exitUnavailable || r.stdout != "" || !strings.Contains(r.stderr, `the right "read" for stream "secret"`) {
+	if r := run(t, f.url, "read:orders", "", "cat", "orders", "secret"); r.code != exitUnavailable || r.stdout != "" || !strings.Contains(r.stderr, `the permission "read" for stream "secret"`) {
 		t.Errorf("%+v", r)
 	}
 	if r := run(t, f.url, "read:orders", "", "cat", "s*"); r.code != exitNotFound || r.stdout != "" {

@@ -53,7 +53,7 @@ func TestACommitThatCannotSucceedMakesNoStore(t *testing.T) {
 	c := newCLI(t)
 	c.wantFailure(c.pipe("\xff\xfe{\x00}\x00", "commit", "-"), exitUsage, "stdin", "UTF-16")
 	c.wantFailure(c.pipe(strings.Replace(enrolment, `"records"`, `"record"`, 1), "commit", "-"), exitUsage,
-		`line 2: part 1: there is no key "record"`)
+		`line 2: part 1: unknown key "record"`)
 	c.wantFailure(c.pipe(strings.Replace(enrolment, "1", "2", 1), "commit", "-"), exitNotFound, "there is no store")
 	c.fails(exitNotFound, []string{"none.json"}, "commit", "none.json")
 	c.fails(exitUsage, []string{"is a directory"}, "commit", t.TempDir())

@@ -27,7 +27,7 @@ func TestTheRightToReadIsForEachStream(t *testing.T) {
 	}
 	for _, line := range []string{"cat secret* --from 1", "cat secret* --to 1", "cat secret* orders", "cat secret orders", "cat missing orders", "cat missing", "cat secret"} {
 		r := f.raw("read:orders", "", line)
-		if strings.Contains(r.stdout, "hidden") || !strings.Contains(line, "secret* orders") && !strings.Contains(r.stderr, `needs the right "read"`) {
+		if strings.Contains(r.stdout, "hidden") || !strings.Contains(line, "secret* orders") && !strings.Contains(r.stderr, `requires the permission "read"`) {
 			t.Errorf("aof %s: %+v", line, r)
 		}
 	}

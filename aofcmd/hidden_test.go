@@ -26,7 +26,7 @@ func TestWhatIsIntactInAStoreWithHiddenRecordsIsSaved(t *testing.T) {
 				want[stream] = c.run("cat", stream, "--keep-going").stdout
 			}
 			s := c.serve("--cold", "file://"+t.TempDir())
-			if found := s.gives(200, "GET", "/v1/store", ""); !strings.Contains(found, `"findings":[{"kind":"read-only"`) || !strings.Contains(found, "Save what is intact first: `aof backup DIR --all`") {
+			if found := s.gives(200, "GET", "/v1/store", ""); !strings.Contains(found, `"findings":[{"kind":"read-only"`) || !strings.Contains(found, "copy the intact records to another disk with `aof backup DIR --all`") {
 				t.Errorf("the page says %s", found)
 			}
 			for _, verb := range []string{"info", "upload", "append orders"} {

@@ -133,7 +133,7 @@ func TestNoVerbChangesTheDirectoryOfAMachineThatDoesNotLead(t *testing.T) {
 	refused(two.c, "one leads at "+one.URL)
 	away := &cli{t: t, server: two.URL}
 	away.wantFailure(away.pipe("2\n", "append", "s", "--lock-wait", "0"), exitUnavailable, "one leads at "+one.URL)
-	two.c.wantText(two.c.ok("info"), "one leads at", "appends stop if the bucket is away")
+	two.c.wantText(two.c.ok("info"), "one leads at", "appends stop if the bucket is unreachable")
 	for _, verb := range []string{"ls", "cat s", "cat s -f --limit 1", "cat s* -f --limit 1"} {
 		two.c.wantText(two.c.ok(strings.Fields(verb)...), "1")
 	}

@@ -45,12 +45,12 @@ func TestTheLeaderShowsItsRoleOtherTokensAndALongUploadInterval(t *testing.T) {
 	tick := time.NewTicker(200 * time.Millisecond) // nothing tells another process
 	defer tick.Stop()
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); <-tick.C {
-		if strings.Contains(one.c.ok("info"), "other tokens") {
+		if strings.Contains(one.c.ok("info"), "different tokens") {
 			break
 		}
 	}
 	for _, command := range []string{"info", "top", "status"} {
-		one.c.wantText(one.c.ok(command), "this is one, the leader", "two has other tokens", "of the last 5m")
+		one.c.wantText(one.c.ok(command), "this is one, the leader", "two has different tokens", "of the last 5m")
 	}
 	both := one.away()
 	both.server = two.URL + "," + one.URL

@@ -150,8 +150,8 @@ func TestAppendAndCatNeedOnlyTheRoutes(t *testing.T) {
 		{"append:orders", "", "append orders --json", exitDone, `"next":4`},
 		{"append:orders", "2\n", "append orders --expect-next 2", exitDamage, "look at the records from 2 on"}, // it may not find out what they are
 		{"append:orders,read:orders", "2\n", "append orders --expect-next 2", exitDamage, "is there already"},
-		{"read:orders", "", "append orders", exitUnavailable, `needs the right "append"`},
-		{"append:*", "", "append web1", exitUnavailable, `needs the right "create"`},
+		{"read:orders", "", "append orders", exitUnavailable, `requires the permission "append"`},
+		{"append:*", "", "append web1", exitUnavailable, `requires the permission "create"`},
 		{"append:*", "", "append web1 --expect-next 2", exitNotFound, "there is no stream web1"},
 		{"append:*,create:*", "a\n", "append web1", exitDone, "1 record is durable"},
 		{"read:orders", "", "cat orders --to 2", exitDone, "1\n2\n"},
@@ -159,7 +159,7 @@ func TestAppendAndCatNeedOnlyTheRoutes(t *testing.T) {
 		{"read:*", "", "cat * --last 2", exitDone, "orders\t3\nweb1\ta\n"},
 		{"read:*", "", "cat * --since 2999-01-01 --cursor", exitDone, "go on with --after"},
 		{"read:orders,append:web1", "", "cat web*", exitNotFound, `there is no stream "web*"`},
-		{"read:orders", "", "cat orders missing", exitUnavailable, `needs the right "read"`},
+		{"read:orders", "", "cat orders missing", exitUnavailable, `requires the permission "read"`},
 	} {
 		if r := run(t, p.url, row.grants, row.stdin, strings.Fields(row.line)...); r.code != row.code || !strings.Contains(r.stdout+r.stderr, row.says) {
 			t.Errorf("aof %s with %s: %+v", row.line, row.grants, r)

@@ -65,7 +65,7 @@ func TestTheTableOfRights(t *testing.T) {
 	for line, right := range verbs {
 		judge("aof "+line, right, right == aofhttp.List, func(name string) (bool, string) {
 			r := f.raw(allBut(right), "two", strings.ReplaceAll(line, "NAME", name))
-			return r.code == exitUnavailable && r.stdout == "" && strings.Contains(r.stderr, "needs the right"), r.stdout + r.stderr
+			return r.code == exitUnavailable && r.stdout == "" && strings.Contains(r.stderr, "requires the permission"), r.stdout + r.stderr
 		})
 	}
 	routes := slices.DeleteFunc(aofhttp.Routes(), func(r aofhttp.Route) bool { return r.Right == 0 || r.Path == "/v1/command" })

@@ -79,7 +79,7 @@ func noFollower(o *onCall) {
 	o.uses("bucket/orders")
 	leader := o.there("--lease", "1h")
 	leader.becomes(wire.RoleLeads)
-	o.wantText(leader.c.ok2("top"), "nobody can take over", "appends stop if the bucket is away")
+	o.wantText(leader.c.ok2("top"), "failover is not possible", "appends stop if the bucket is unreachable")
 	o.quoted(o.ends(exitUnavailable, "aof top").stderr, "no program is serving")
 	o.joins("aof serve")
 	o.service.becomes(wire.RoleFollows)

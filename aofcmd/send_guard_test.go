@@ -27,7 +27,7 @@ func TestVerbsSpareTheCursorsOfSenders(t *testing.T) {
 		} {
 			centre.fails(exitUsage, []string{"a second time", "--force"}, args...)
 		}
-		centre.wantFailure(centre.pipe("x\n", "append", name), exitUsage, "nobody else writes")
+		centre.wantFailure(centre.pipe("x\n", "append", name), exitUsage, "reserved for the server's own state")
 	}
 	refused()
 	s.wantText(s.ok(s.sending("--once")...), "sent 0 records")

@@ -208,7 +208,7 @@ func TestAStreamWithoutARightIsNamedAndTheOthersAreSent(t *testing.T) {
 	s.sell("sales", "a\n")
 	says := []string{"debug is not sent from seq 1 on", "sent 1 record", "aof token change"}
 	s.fails(exitUnavailable, says, s.sending("--once")...)
-	s.wantText(s.ok("info"), "stopped", `"debug" is not sent from record 1 on`, `needs the right "append"`)
+	s.wantText(s.ok("info"), "stopped", `"debug" is not sent from record 1 on`, `requires the permission "append"`)
 }
 
 func TestSendReadsRecordsThatAreOnlyInTheBucketOfTheSender(t *testing.T) {

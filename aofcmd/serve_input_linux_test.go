@@ -90,9 +90,9 @@ func TestCertificatesAsPeopleHaveThem(t *testing.T) {
 	c.wantFailure(s.away().apart("", "ls"), exitUnavailable, "byte-order mark")
 	s.stop()
 	for says, text := range map[string][]byte{
-		"has a passphrase": pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("x")}),
-		"openssl pkey":     pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Headers: map[string]string{"Proc-Type": "4,ENCRYPTED"}, Bytes: []byte("x")}),
-		"is in UTF-16":     []byte("\xff\xfe-\x00"),
+		"needs a passphrase": pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("x")}),
+		"openssl pkey":       pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Headers: map[string]string{"Proc-Type": "4,ENCRYPTED"}, Bytes: []byte("x")}),
+		"is in UTF-16":       []byte("\xff\xfe-\x00"),
 	} {
 		change(key, func([]byte) []byte { return text })
 		c.fails(exitUsage, []string{says}, "serve", "--listen", "127.0.0.1:0", "--tls-cert", cert, "--tls-key", key)

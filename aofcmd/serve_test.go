@@ -246,7 +246,7 @@ func TestTokensAreMadeAndRevoked(t *testing.T) {
 		t.Errorf("a * that stands for itself: %+v", r)
 	}
 	c.fails(exitUsage, []string{"--allow"}, "token", "create", "x")
-	c.fails(exitUsage, []string{"for which streams"}, "token", "create", "x", "--allow", "read")
+	c.fails(exitUsage, []string{"names no streams"}, "token", "create", "x", "--allow", "read")
 	c.fails(exitUsage, []string{"is over"}, "token", "create", "x", "--allow", "all", "--expires", "2001-01-01")
 	if list := c.ok("token", "list"); !strings.Contains(list, "append:logs.*") || strings.Contains(list, logs) {
 		t.Error(list)
@@ -318,7 +318,7 @@ func TestAServerHasMetricsAndKeepsDeletionsToItsOwner(t *testing.T) {
 		}
 	}
 	away := s.away()
-	if r := away.fails(exitUnavailable, []string{`needs the right "delete"`, "on the machine of the store, or start the server with --remote-admin"}, "rm", "a"); strings.Contains(r.stderr, "use a token") {
+	if r := away.fails(exitUnavailable, []string{`requires the permission "delete"`, "on the machine of the store, or start the server with --remote-admin"}, "rm", "a"); strings.Contains(r.stderr, "use a token") {
 		t.Errorf("a token does not help: %s", r.stderr)
 	}
 	c.ok("rm", "a")
@@ -415,7 +415,7 @@ func TestACertificateThatClientsRefuseIsLogged(t *testing.T) {
 		}
 	}
 	s.stop()
-	if log := s.stderr.String(); strings.Count(log, "a client refuses the certificate") != 1 {
+	if log := s.stderr.String(); strings.Count(log, "a client rejects the certificate") != 1 {
 		t.Errorf("the log is %s", log)
 	}
 }

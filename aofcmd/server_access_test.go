@@ -180,7 +180,7 @@ func TestRightsOfVerbs(t *testing.T) {
 			for _, needed := range strings.Fields(row.grants) {
 				right, _, _ := strings.Cut(needed, ":")
 				others := slices.DeleteFunc(slices.Clone(every), func(g string) bool { return strings.HasPrefix(g, right) || right == "watch" && g == "admin" })
-				if got := f.raw(strings.Join(others, " "), "two", row.line); got.code != exitUnavailable || got.stdout != "" || !strings.Contains(got.stderr, `needs the right "`+right+`"`) {
+				if got := f.raw(strings.Join(others, " "), "two", row.line); got.code != exitUnavailable || got.stdout != "" || !strings.Contains(got.stderr, `requires the permission "`+right+`"`) {
 					t.Errorf("with %s: %+v", others, got)
 				}
 			}

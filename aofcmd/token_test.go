@@ -13,7 +13,7 @@ func TestATokenIsChanged(t *testing.T) {
 	secret := strings.TrimSpace(c.ok("token", "create", "web", "--allow", "append:orders"))
 	s := c.serve()
 	away := &cli{t: t, server: s.URL, token: secret}
-	away.fails(exitUnavailable, []string{`the right "read"`}, "cat", "orders")
+	away.fails(exitUnavailable, []string{`the permission "read"`}, "cat", "orders")
 	if got := c.ok("token", "change", "web", "--allow", "append:orders", "--allow", "read:orders", "--rename", "shop"); got != "shop is allowed append:orders read:orders\n" {
 		t.Errorf("%q", got)
 	}
@@ -30,7 +30,7 @@ func TestATokenIsChanged(t *testing.T) {
 	}
 	c.fails(exitNotFound, []string{"there is no token web"}, "token", "change", "web", "--allow", "all")
 	c.fails(exitUsage, []string{"nothing is to be changed", "--rename"}, "token", "change", "shop")
-	c.fails(exitUsage, []string{`"write:x" is no grant`}, "token", "change", "shop", "--allow", "write:x")
+	c.fails(exitUsage, []string{`invalid grant "write:x"`}, "token", "change", "shop", "--allow", "write:x")
 	c.ok("token", "create", "other", "--allow", "all")
 	c.fails(exitUsage, []string{"there is a token other"}, "token", "change", "shop", "--rename", "other")
 	c.fails(exitUsage, []string{"--rename is for a token that is there"}, "token", "create", "x", "--allow", "all", "--rename", "y")

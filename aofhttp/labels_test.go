@@ -84,7 +84,7 @@ func TestTheMemoryOfHeadersIsCounted(t *testing.T) {
 	s := serve(t, aofhttp.Options{MaxMemory: 2 << 20, MaxBody: 1 << 20})
 	debug.SetMemoryLimit(before)
 	query := typedRecords + "?create&split=lines&header=a=" + strings.Repeat("x", 30_000)
-	for lines, says := range map[int]string{1000: "bytes of memory", 2000: "a batch has at most"} {
+	for lines, says := range map[int]string{1000: "bytes of memory", 2000: "a batch can have at most"} {
 		p := s.ask("POST", query, strings.Repeat("x\n", lines)).refused(413, "too-large")
 		if !strings.Contains(p.Detail, says) {
 			t.Errorf("%d lines: %s", lines, p.Detail)

@@ -287,7 +287,7 @@ func TestAFullStoreNamesTheLargestStreams(t *testing.T) {
 			t.Error("nothing said before that the budget has no room for another file")
 		}
 		found := decode[wire.Now](t, d.get("/v1/store")).Findings
-		if len(found) != 1 || !strings.HasPrefix(found[0].Do, `Trim what frees most: "large" (`) || strings.Contains(found[0].Do, `"a"`) {
+		if len(found) != 1 || !strings.HasPrefix(found[0].Do, `Trim the streams that free the most space: "large" (`) || strings.Contains(found[0].Do, `"a"`) {
 			t.Errorf("%v: %+v", err, found)
 		}
 	})

@@ -157,7 +157,7 @@ func TestTheFirstLineSaysWhichMachineCanTakeOver(t *testing.T) {
 		kit.Expect(one.t, "close", one.store.Close(), nil)
 		kit.PassTime(2 * time.Second)
 		two.ask("POST", records+"?ack=bucket", "second").gives(201)
-		says(two, "the bucket has everything; ", "no machine follows, so nobody can take over", "takeover no-follower")
+		says(two, "the bucket has everything; ", "there is no follower, so failover is not possible", "takeover no-follower")
 	})
 }
 

@@ -69,9 +69,9 @@ func TestStreamsThatAreSilent(t *testing.T) {
 		w.minutes(9, 0)
 		w.says("", "")
 		w.minutes(1, 0)
-		w.says(`2 streams are silent that had records in each minute: "a", "b".`, "a:[silent] b:[silent]")
+		w.says(`2 streams that had records every minute are now silent: "a", "b".`, "a:[silent] b:[silent]")
 		w.minutes(1, 1, "a")
-		w.says(`"b" is silent`, "b:[silent]")
+		w.says(`"b" had records every minute, but has been silent`, "b:[silent]")
 
 		next := pulses{before: w.o.History.pulses.steady()}
 		var told checkup.State
@@ -98,7 +98,7 @@ func TestAStreamThatSurgesIsNamed(t *testing.T) {
 		w.says("", "")
 		for range 8 {
 			w.minutes(1, 1220<<10, "docker")
-			w.says(`"docker" brings 30`, "docker:[surge]")
+			w.says(`"docker" is receiving 30`, "docker:[surge]")
 		}
 		w.minutes(1, 4<<10, "docker", "web")
 		w.says("", "")

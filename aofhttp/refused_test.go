@@ -36,7 +36,7 @@ func TestClientsThatAreKeptOutAreTold(t *testing.T) {
 	if found := findings(); len(found) != 1 || found[0].Kind != "refused" || !found[0].Urgent || !strings.Contains(found[0].What+found[0].Why, "2 tokens") || !strings.Contains(found[0].Why, "does not know this token") {
 		t.Errorf("while two machines are refused there is %+v", found)
 	}
-	if said := strings.Count(log.String(), "refused again and again"); said != 1 {
+	if said := strings.Count(log.String(), "repeatedly refused"); said != 1 {
 		t.Errorf("it is said %d times: %s", said, log.String())
 	}
 	if strings.Contains(log.String(), "secret of") {

@@ -151,7 +151,7 @@ func (t *Tokens) Allow(r *http.Request) (Caller, error) {
 	case token == nil:
 		return Caller{}, errors.New("the server does not know this token")
 	case !token.Expires.IsZero() && !time.Now().Before(token.Expires):
-		return Caller{}, fmt.Errorf("the token %q expired at %s", token.Name, token.Expires.UTC().Format(time.RFC3339))
+		return Caller{}, fmt.Errorf("the token %q has expired (at %s)", token.Name, token.Expires.UTC().Format(time.RFC3339))
 	}
 	return Caller{Name: token.Name, May: token.may}, nil
 }

@@ -155,7 +155,7 @@ func (s *State) stuck() *wire.Finding {
 		why += ": " + Reason(s.Stats.ReadErr)
 	}
 	found := &wire.Finding{
-		Kind: "follower-stuck", What: name + " is a follower but cannot take over.", Why: why,
+		Kind: "follower-stuck", What: name + " could not take over if the leader failed.", Why: why,
 		Do:      "Run `aof probe BUCKET_URL` on that machine to see which operations fail and which permissions they need.",
 		Runbook: "No follower is ready",
 	}

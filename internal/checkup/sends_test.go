@@ -21,7 +21,7 @@ func TestFindingsNameTheServerThatRecordsAreKeptFor(t *testing.T) {
 	}{
 		{kept: 3, silent: time.Minute},
 		{kept: 0, silent: 48 * time.Hour},
-		{kept: 3, silent: 48 * time.Hour, kind: "unsent", says: "has not answered for 2 days"},
+		{kept: 3, silent: 48 * time.Hour, kind: "unsent", says: "has not responded for 2 days"},
 		{kept: 3, writable: &aof.FullError{Err: errors.New("no room")}, kind: "full", says: "Send to https://c first"},
 	} {
 		state := checkup.State{

@@ -25,7 +25,7 @@ func TestMachinesThatRefuseTheCertificateAreTold(t *testing.T) {
 		if refuses("10.0.0.1", 2); h.refused() != nil {
 			t.Errorf("after it was taken: %v", h.refused())
 		}
-		if refuses("10.0.0.2", 3); h.refused() == nil || h.refused().Error() != "10.0.0.2 says: bad certificate" {
+		if refuses("10.0.0.2", 3); h.refused() == nil || h.refused().Error() != "10.0.0.2 reports: bad certificate" {
 			t.Errorf("after three attempts: %v", h.refused())
 		}
 		if <-time.After(time.Hour); h.refused() != nil {

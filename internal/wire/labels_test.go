@@ -77,11 +77,11 @@ func TestBadTypesAndHeadersInJSONAreRefused(t *testing.T) {
 		fmt.Fprintf(&many, `"%d":"",`, i)
 	}
 	for fields, want := range map[string]string{
-		`"type":7`:                    "a number where a text",
+		`"type":7`:                    "a number where a string",
 		`"type":"a\nb"`:               "control character",
-		`"headers":[]`:                "no object",
-		`"headers":{"a":1}`:           "a number where a text",
-		`"headers":{"a":null}`:        "null where a text",
+		`"headers":[]`:                "must be an object",
+		`"headers":{"a":1}`:           "a number where a string",
+		`"headers":{"a":null}`:        "null instead of a string",
 		`"headers":{"":"b"}`:          "no name",
 		`"headers":{"a":"1","a":"2"}`: `two headers have the name "a"`,
 

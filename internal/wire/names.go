@@ -44,5 +44,5 @@ func CheckName(name string) (why string) {
 // WhyReserved explains the refusal to change a stream for which aof.IsReservedStream is true.
 func WhyReserved(name string) string {
 	return "stream " + name + " is reserved for the server's own state, such as the cursors of its senders. " +
-		"If that state is lost, records can be duplicated"
+		"If that state is lost, records can arrive a second time"
 }

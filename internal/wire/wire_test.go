@@ -91,8 +91,8 @@ func FuzzParseRecord(f *testing.F) {
 
 func TestALineThatWouldLoseSomethingIsRefused(t *testing.T) {
 	for line, why := range map[string]string{
-		``:                                   "no JSON object",
-		`[]`:                                 "no JSON object",
+		``:                                   "not a JSON object",
+		`[]`:                                 "not a JSON object",
 		`{}`:                                 "either data or data_base64",
 		`{"seq":1}`:                          "either data or data_base64",
 		`{"data":null}`:                      "either data or data_base64",
@@ -100,20 +100,20 @@ func TestALineThatWouldLoseSomethingIsRefused(t *testing.T) {
 		`{"data":"a","data":"b"}`:            `"data" twice`,
 		`{"data":"a","level":"info"}`:        `a field "level"`,
 		`{"data":"a","bytes":70000}`:         `a field "bytes"`, // whose data was cut
-		`{"data":7}`:                         "has a number where a text should stand",
-		`{"data":{}}`:                        "has an object where a text should stand",
-		`{"data":["a"]}`:                     "has an array where a text should stand",
-		`{"data":"a","event_time":""}`:       `"" is no time`,
-		`{"data":"a`:                         "ends in the middle",
-		`{"data":"a"`:                        "ends in the middle",
-		`{"data":"a"}{"data":"b"}`:           "something follows",
-		`{"data":"\ud800"}`:                  "half a character",
+		`{"data":7}`:                         "has a number where a string is expected",
+		`{"data":{}}`:                        "has an object where a string is expected",
+		`{"data":["a"]}`:                     "has an array where a string is expected",
+		`{"data":"a","event_time":""}`:       `"" is not a time`,
+		`{"data":"a`:                         "is truncated",
+		`{"data":"a"`:                        "is truncated",
+		`{"data":"a"}{"data":"b"}`:           "unexpected data after",
+		`{"data":"\ud800"}`:                  "an unpaired surrogate",
 		"{\"data\":\"\xff\"}":                "not UTF-8",
 		`{"data_base64":"?"}`:                "base64",
-		`{"data":"a","event_time":"10:00"}`:  `"10:00" is no time`,
-		`{"data":"a","time":"2026-13-01"}`:   `"2026-13-01" is no time`,
-		`{"data":"a","time":"1-13-01T00Z"}`:  "is no time",
-		`{"data":"a","event_time":"999999"}`: "is no time",
+		`{"data":"a","event_time":"10:00"}`:  `"10:00" is not a time`,
+		`{"data":"a","time":"2026-13-01"}`:   `"2026-13-01" is not a time`,
+		`{"data":"a","time":"1-13-01T00Z"}`:  "is not a time",
+		`{"data":"a","event_time":"999999"}`: "is not a time",
 	} {
 		if e, err := wire.ParseRecord([]byte(line)); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: %+v, %v; want %q", line, e, err, why)

@@ -42,7 +42,7 @@ func TestAServerReportsAGapForADay(t *testing.T) {
 		equal(t, "without a gap", centre.problem("sender-gap"), "")
 		check(t, till.add("a\x1b", "2 3").stream("a\x1b").TrimBefore(t.Context(), 4))
 		till.sendAs("till-7", centre)
-		want := `Records of sender "till-7" are missing from stream "a\x1b": its seq 2 to 3.`
+		want := `Records from sender "till-7" are missing from stream "a\x1b": its seq 2 to 3.`
 		equal(t, "with a gap", centre.problem("sender-gap"), want)
 		equal(t, "after a restart", centre.restart().problem("sender-gap"), want)
 		pass(day + time.Minute)

@@ -240,7 +240,7 @@ func TestAViewDoesNotWaitForEverForTheServersBucket(t *testing.T) {
 		defer bucket.SetScript(nil)
 		for _, word := range []string{"2", "3", ""} {
 			_, err = till.add("a", word).look(c)
-			kit.ExpectSays(t, "send", err, aof.ErrUnavailable, "its bucket does not")
+			kit.ExpectSays(t, "send", err, aof.ErrUnavailable, "has not uploaded them")
 		}
 		centre.has("a", "1 2 3")
 		equal(t, "the newer records are kept", till.noted().Kept >= 2, true)

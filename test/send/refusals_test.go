@@ -228,7 +228,7 @@ func TestDamagedCursorsStopTheSendersAndSayWhatToDo(t *testing.T) {
 		centre.harm(`{"key"`)
 		centre.serve(aofhttp.Options{})
 		_, err := till.add("a", "3").trySend(centre, aofclient.SendOptions{})
-		kit.ExpectSays(t, "send", err, aof.ErrCorrupt, "trim that stream behind the damage")
+		kit.ExpectSays(t, "send", err, aof.ErrCorrupt, "trim that stream past the damage")
 		check(t, centre.stream(aof.SendersStream).TrimBefore(t.Context(), 3))
 		till.send(centre)
 		centre.has("a", "1 2 3")

@@ -22,7 +22,7 @@ test('without a token the page asks for one, and takes only a right one', async 
   for (let i = 0; i < 3; i++) await page.keyboard.press('Escape'); // which a browser lets nobody forbid twice
   for (const [secret, then] of [['wrong', box.locator('.wrong')], [server.token, page.locator('.finding')]]) {
     await box.getByLabel('Token', {exact: true}).fill(secret);
-    await box.getByRole('button', {name: 'Go on'}).click();
+    await box.getByRole('button', {name: 'Continue'}).click();
     await then.waitFor();
   }
   assert.equal(await box.count(), 0);
@@ -45,7 +45,7 @@ test('guests can sign in, or go on without', async () => {
   await sign.click();
   await box.getByLabel('Token', {exact: true}).fill(house.token);
   await page.keyboard.press('Enter');
-  await page.getByRole('link', {name: 'Now'}).waitFor();
+  await page.getByRole('link', {name: 'Overview'}).waitFor();
   await page.close();
 });
 
@@ -55,7 +55,7 @@ test('a token in the address is taken out of it, also when the page was open', a
   const other = server.newToken('pasted', 'read:orders');
   await server.knows(other);
   await page.evaluate((t) => { location.hash = `#token=${t}`; }, other);
-  await page.getByRole('link', {name: 'Now'}).waitFor({state: 'detached'});
+  await page.getByRole('link', {name: 'Overview'}).waitFor({state: 'detached'});
   assert.doesNotMatch(await address(page), /token/);
   await close(page);
 });
@@ -99,8 +99,8 @@ test('a token sees what it may, and is offered nothing else', async () => {
   page = await open(server, '', {token: lister, expects: /status of 403/});
   assert.deepEqual((await page.locator('tbody a').allTextContents()).sort(), ['orders', 'secrets']);
   await page.getByRole('link', {name: 'secrets'}).click();
-  await page.getByText('needs the right "read"').waitFor();
-  await page.getByRole('link', {name: 'About the stream'}).click();
+  await page.getByText('requires the permission "read"').waitFor();
+  await page.getByRole('link', {name: 'Stream details'}).click();
   await page.getByText('This cannot be shown').waitFor();
   await page.getByRole('link', {name: 'All streams'}).click();
   await page.getByRole('link', {name: 'secrets'}).waitFor();
@@ -119,7 +119,7 @@ test('a clock that is an hour off changes nothing', async () => {
   const shown = [];
   for (const off of [-3_600_000, 3_600_000]) {
     const page = await open(server, 'now', {clock: Date.now() + off});
-    await page.getByLabel('Records, as a table').first().click();
+    await page.getByLabel('Records/s, as a table').first().click();
     assert.equal(await page.locator('.plot').first().locator('tbody th').first().textContent() === 'The last hour', false, 'the samples are lost');
     await go(page, 'stream/orders');
     shown.push(await page.locator('.facts').getByText(/ ago|just now/).first().textContent());
@@ -170,10 +170,10 @@ test('the page works below a path, behind a proxy that holds answers back', asyn
   }
   await server.stop();
   await pass(page, 4);
-  await page.locator('#state').getByText(/Something in front of the server answered with status 502/).waitFor();
+  await page.locator('#state').getByText(/A proxy responded with status 502/).waitFor();
   await server.again();
   await pass(page, 20);
-  await page.getByText(/Something in front/).waitFor({state: 'detached'});
+  await page.getByText(/A proxy responded/).waitFor({state: 'detached'});
   await close(page);
   p.close();
 });

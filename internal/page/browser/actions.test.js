@@ -45,7 +45,7 @@ test('actions on the store say what they would do, and do it', async () => {
   const page = await open(server, 'now'), orders = watched(page);
   for (const [name, fields, plan, done] of [
     ['Seal', {}, /Nothing is removed/, /files? sealed/], ['Upload', {}, /records? .* would be uploaded/, /The bucket has everything/], ['Verify', {}, /would be read/, /records are intact/],
-    ['Apply limits', {}, /Nothing is beyond its limits/, /0 records removed/], ['Back up', {Directory: join(directory(), 'new one')}, /would be copied/, null],
+    ['Apply retention', {}, /No records exceed their limits/, /0 records removed/], ['Back up', {Directory: join(directory(), 'new one')}, /would be copied/, null],
   ]) {
     await settled(page);
     const a = await opened(page, name, fields);
@@ -64,8 +64,8 @@ test('actions on the store say what they would do, and do it', async () => {
 
 test('actions on a stream say what they would do, and do it', async () => {
   const steps = [
-    ['Bring back', {}, /on the disk already|come back/, /came back/], ['Evict', {}, /packs on the disk/, /came free/],
-    ['Set limits', {'Keep for': '30d'}, /Nothing is beyond/, /are set/], ['Set limits', {'Keep for': ''}, /Everything is kept/, /are set/],
+    ['Hydrate', {}, /already on the disk|would be downloaded/, /packs? downloaded/], ['Evict', {}, /packs on the disk/, /B freed/],
+    ['Set retention', {'Keep for': '30d'}, /No records exceed/, /are set/], ['Set retention', {'Keep for': ''}, /Everything is kept/, /are set/],
     ['Trim', {'Remove all records before': '41'}, /^40 records would be removed/, /^40 records removed/], ['Delete', {}, /^60 records/, /^Deleted at/],
   ];
   for (const stream of ['clicked', shelled]) {
@@ -82,7 +82,7 @@ test('actions on a stream say what they would do, and do it', async () => {
         orders.length = 0;
       } else inShell(a.line);
       await a.box.getByRole('button', {name: /^(Close|Cancel)$/}).click();
-      if (name === 'Set limits') assert.equal((await info()).limits.max_age_seconds ?? 0, given['Keep for'] ? 30 * 86400 : 0);
+      if (name === 'Set retention') assert.equal((await info()).limits.max_age_seconds ?? 0, given['Keep for'] ? 30 * 86400 : 0);
       if (name === 'Trim') assert.equal((await info()).first, 41);
       await go(page, 'streams');
       await go(page, `stream/${encodeURIComponent(stream)}`);
@@ -95,7 +95,7 @@ test('actions on a stream say what they would do, and do it', async () => {
 test('a mistake in a field is told, and nothing can be done with it', async () => {
   await server.append('spared', 'one', 'two');
   const page = await open(server, 'stream/spared', {expects: /status of 400/});
-  for (const [name, label, value] of [['Trim', 'Remove all records before', 'all'], ['Trim', 'Remove all records before', '9'], ['Set limits', 'bytes', '1 GB'], ['Delete', 'Type the name of the stream', 'spare']]) {
+  for (const [name, label, value] of [['Trim', 'Remove all records before', 'all'], ['Trim', 'Remove all records before', '9'], ['Set retention', 'bytes', '1 GB'], ['Delete', 'Type the name of the stream', 'spare']]) {
     await page.getByRole('button', {name: `${name}…`}).click();
     const box = page.getByRole('dialog');
     await box.getByLabel(label).fill(value);
@@ -134,16 +134,16 @@ test('limits say what they remove, and do not undo those of somebody else', asyn
   const path = 'v1/streams/limited';
   await server.append('limited', ...Array.from({length: 10}, () => 'x'.repeat(100)));
   const page = await open(server, 'stream/limited');
-  for (const [field, value, plan] of [['records', '4', /^About 6 records of 10/], ['bytes', '1', /^About 10 records/], ['Keep for', '1d', /^Nothing is beyond/]]) {
-    const a = await opened(page, 'Set limits', {[field]: value});
+  for (const [field, value, plan] of [['records', '4', /^About 6 records of 10/], ['bytes', '1', /^About 10 records/], ['Keep for', '1d', /^No records exceed/]]) {
+    const a = await opened(page, 'Set retention', {[field]: value});
     assert.match(a.plan, plan);
     await page.keyboard.press('Escape');
     await a.box.waitFor({state: 'detached'});
   }
-  const a = await opened(page, 'Set limits', {records: '4'});
+  const a = await opened(page, 'Set retention', {records: '4'});
   await server.ask(`${path}/retention`, {method: 'PUT', body: '{"max_age":"36h"}'});
   await a.button.click();
-  await a.box.locator('.wrong').getByText('Somebody has changed the limits').waitFor();
+  await a.box.locator('.wrong').getByText('The limits have changed').waitFor();
   assert.equal((await (await server.ask(path)).json()).limits.max_age_seconds, 36 * 3600);
   await close(page);
 });

@@ -27,7 +27,7 @@ test('names are text everywhere, and lead to their streams', async () => {
     await page.evaluate((n) => [...document.querySelectorAll('tbody a')].find((a) => decodeURIComponent(a.getAttribute('href').slice('#/records/'.length)) === n).click(), name);
     await settled(page);
     assert.equal(await page.locator('h1').textContent(), visible(name));
-    await page.getByRole('link', {name: 'About the stream'}).click();
+    await page.getByRole('link', {name: 'Stream details'}).click();
     await page.getByRole('link', {name: 'Oldest records'}).click();
     await page.locator('.records summary').first().click();
     assert.equal(await page.locator('.records pre').first().textContent(), visible(`in ${name}`));
@@ -48,7 +48,7 @@ test('a record of 16 MiB is shown by its beginning, and can be saved whole', asy
   await page.getByRole('button', {name: 'Show more'}).first().click();
   await page.getByText('The first 1.0 MiB of 16.0 MiB').waitFor();
   assert.equal((await content.first().textContent()).length, 1 << 20);
-  const [saved] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', {name: 'Save it'}).first().click()]);
+  const [saved] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', {name: 'Download'}).first().click()]);
   const parts = [];
   for await (const part of await saved.createReadStream()) parts.push(part);
   assert.ok(Buffer.concat(parts).equals(all));
@@ -66,10 +66,10 @@ test('a stream that is deleted says so, and one that is made again takes its pla
     await remove();
     await server.append('short', 'of the second', 'and more');
     await pass(page, 4);
-    if (screen === 'stream/short') await page.getByText('The stream was deleted, and there is a new one of its name.').waitFor();
+    if (screen === 'stream/short') await page.getByText('The stream was deleted and recreated').waitFor();
     else {
       if (screen === 'records/short') await page.getByRole('button', {name: 'Newest'}).click();
-      else await page.getByText('The stream was deleted, and the newer lines').waitFor();
+      else await page.getByText('The stream was deleted and recreated; the newer lines').waitFor();
       await page.locator('.records').getByText('and more').waitFor();
     }
     await remove();

@@ -115,8 +115,8 @@ test('lines are reached by time, by number and by stream, and mistakes are named
   assert.deepEqual((await page.locator('.from').allTextContents()).slice(0, 2).sort(), ['web1', 'web2']);
   await inTheMiddle(page, 'INFO GET /item/1199');
   for (const [field, text, says] of [
-    ['Time', '22', /A number means a record of one stream/], ['Time', 'whenever', /is no time/], ['Time', '2999-01-01 10:00', /has not come yet/],
-    ['Time', '2020-01-01 10:00', /^Nothing at 2020-01-01 10:00:00/], ['Streams', 'web', /A star stands for/], ['Streams', 'db*', /no such stream/],
+    ['Time', '22', /number requires a single stream/], ['Time', 'whenever', /is not a valid time/], ['Time', '2999-01-01 10:00', /is in the future/],
+    ['Time', '2020-01-01 10:00', /^Nothing at 2020-01-01 10:00:00/], ['Streams', 'web', /to match a prefix/], ['Streams', 'db*', /no such stream/],
   ]) {
     await type(page, field, text);
     assert.match(await told(page), says);
@@ -213,14 +213,14 @@ test('Tab enters the list at the marked line, which keeps the focus and is spoke
 test('a search says why it may find less than is expected, and where a hit is that the row cannot show', async () => {
   const page = await open(server, 'records/web2', {context: utc});
   await type(page, 'Find', 'req=r1377');
-  assert.match(await told(page), /^No lines .* look for r1377 alone/);
+  assert.match(await told(page), /^No lines .* search for r1377 alone/);
   await type(page, 'Find', 'handled r1377');
-  assert.match(await told(page), /^No lines .* try one of them/);
+  assert.match(await told(page), /^No lines .* try a single word/);
   await close(page);
   const other = await Server.start();
   await other.append('long', `${'x'.repeat(5000)}needle`);
   const long = await open(other, 'records?q=needle');
-  assert.match((await texts(long))[0], /^\(the hit is further on\) xxx/);
+  assert.match((await texts(long))[0], /^\(the hit is later in the record\) xxx/);
   await close(long);
   await other.stop();
 });
@@ -232,11 +232,11 @@ test('a search and a count stop after a gibibyte, say how far they got, and go o
     await route.fulfill({json: {...got, bytes: 2 ** 28, ended: false, reached: stamp(0, 0)}});
   });
   await go(page, 'records?q=absent');
-  await page.getByText(/^Looked through 1.0 GiB, back to .* 18:00:00/).waitFor();
+  await page.getByText(/^Searched 1.0 GiB, back to .* 18:00:00/).waitFor();
   await page.getByText(/1.0 GiB counted back to .* 18:00:00/).waitFor();
   const asked = () => page.evaluate(() => window.asked.filter((a) => a.includes('/lines')).length);
   assert.equal(await asked(), 8);
-  await press(page, 'Look further');
+  await press(page, 'Search further');
   await press(page, 'Count further');
   assert.equal(await asked(), 16);
   await close(page);
@@ -281,7 +281,7 @@ test('a live list that cannot keep up shows the newest, and says that it leaves 
   await server.appendLines('fast', Array.from({length: 1200}, (_, i) => `line ${i}`));
   await pass(page, 2);
   assert.equal((await seen(page)).at(-1), 'line 1199');
-  assert.match(await told(page), /lines before these were left out/);
+  assert.match(await told(page), /so some were skipped/);
   await close(page);
 });
 
@@ -290,7 +290,7 @@ test('records are text, a tree or bytes, and can be copied as commands', async (
     Buffer.from('caf\xe9 au lait, s\'il vous pla\xeet', 'latin1'), 'zero\u0000 and turn \u202e around', '\u001b[31mred\u001b[0m \u001b[2J');
   const page = await open(server, 'records/forms', {clock: true, context: {permissions: ['clipboard-read', 'clipboard-write']}});
   assert.deepEqual(await texts(page), [
-    '(empty)', '{"a":{"b":[1.10,73314510714175488]},"a":"<i>"}', '{"cut', 'plain', '(8 B, no text)', 'caf\ufffd au lait, s\'il vous pla\ufffdt', 'zero\u2400 and turn ‹U+202E› around', 'red \u241b[2J',
+    '(empty)', '{"a":{"b":[1.10,73314510714175488]},"a":"<i>"}', '{"cut', 'plain', '(8 B, binary)', 'caf\ufffd au lait, s\'il vous pla\ufffdt', 'zero\u2400 and turn ‹U+202E› around', 'red \u241b[2J',
   ]);
   const rows = await page.locator('.records > li').all();
   for (const row of rows) await unfold(row);

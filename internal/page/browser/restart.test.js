@@ -17,7 +17,7 @@ test('seven tabs go on by themselves when the server was restarted', async () =>
   };
   await server.stop();
   await later(4);
-  await all((p) => p.locator('#state').getByText('The server does not answer').waitFor());
+  await all((p) => p.locator('#state').getByText('The server is not responding').waitFor());
   await server.again();
   for (let i = 0; i < 5; i++) await later(5); // those who were refused often wait for longest
   await all((p) => p.locator('#state').getByText('All is well').waitFor());
@@ -35,11 +35,11 @@ test('who looks after a crash sees that there was one, and the minute before it'
   await server.stop('SIGKILL');
   await server.again();
   const page = await open(server, 'now', {expects: /ERR_/});
-  await page.getByText('had not closed the store, as after a crash').waitFor();
-  await page.getByLabel('Records, as a table').first().click();
-  await page.locator('.plot').first().locator('tbody td').getByText('50.0/s').waitFor();
+  await page.getByText('did not shut down cleanly').waitFor();
+  await page.getByLabel('Records/s, as a table').first().click();
+  await page.locator('.plot').first().locator('tbody td').getByText('50.0', {exact: true}).waitFor();
   await server.stop();
-  await page.locator('#silence').getByText('The server does not answer').waitFor();
+  await page.locator('#silence').getByText('The server is not responding').waitFor();
   await fits(page, 'a server that does not answer');
   await close(page);
 });
@@ -56,8 +56,8 @@ test('the first look after a restart tells how much is written, and the hour bef
   await until(async () => (await (await server.ask('v1/store')).json()).per_second);
   const page = await open(server, 'now', {clock: true}); // so there is no second look
   const records = page.locator('.plot').first();
-  assert.match(await records.locator('.value').textContent(), /^[1-9][\d,.]*\/s$/);
-  await page.getByLabel('Records, as a table').first().click();
-  await records.locator('tbody td').getByText('50.0/s').waitFor();
+  assert.match(await records.locator('.value').textContent(), /^[1-9][\d,.]*$/);
+  await page.getByLabel('Records/s, as a table').first().click();
+  await records.locator('tbody td').getByText('50.0', {exact: true}).waitFor();
   await close(page);
 });

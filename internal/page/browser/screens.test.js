@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import {before} from 'node:test';
-import {close, fits, go, open, pass, Server, settled, test} from './harness.js';
+import {close, fits, go, open, pass, Server, settled, test, until} from './harness.js';
 
 let server;
 before(async () => {
@@ -31,6 +31,17 @@ for (const [name, [screen, seen]] of Object.entries(screens)) {
     await close(page);
   });
 }
+
+test('a single server shows no role, and its charts have the usual labels', async () => {
+  await until(async () => (await (await server.ask('v1/store')).json()).newest_sample);
+  const page = await open(server, 'now'), latency = page.locator('.plot', {hasText: 'Append latency'});
+  assert.ok(await page.locator('header #role').isHidden());
+  assert.deepEqual(await page.locator('.plot figcaption span').allTextContents(),
+    ['Records/s', 'Write rate', 'Append latency', 'Fsyncs/s', 'Waiting appends']);
+  await latency.locator('.value').getByText(/^p50 [\d.]+ [µm]?s$/).waitFor();
+  await latency.getByText(/^p99 [\d.]+ [µm]?s/).waitFor();
+  await close(page);
+});
 
 test('a page that is seen asks for little every two seconds, and one that is hidden for nothing', async () => {
   for (const [screen] of Object.values(screens)) {

@@ -31,14 +31,14 @@ test('both ends of sending name gaps and parted histories', async () => {
   await twin.append('sales', 'other');
   send(twin);
   const second = await open(twin, 'now');
-  await second.getByText(/all is sent\. It last answered/).waitFor();
-  await second.getByText(/another history of sales\. The records after 3 go into sales@\w+ there/).waitFor();
+  await second.getByText(/all records are sent\. It last responded/).waitFor();
+  await second.getByText(/a different history of sales\. Records after 3 are stored in sales@\w+ there/).waitFor();
   await close(second);
 
   const there = await open(centre, 'now', {width: 360});
   await there.getByRole('rowheader', {name: '<b>till-7'}).waitFor();
   await there.getByText('sales lacks records 1 to 2 of <b>till-7').waitFor();
-  await there.getByText(/has a second history after its record 3\. That goes into sales@/).waitFor();
+  await there.getByText(/has diverged after its record 3\. Its later records are stored in sales@/).waitFor();
   await fits(there, 'the centre');
   await close(there);
   await Promise.all([centre, till, twin].map((s) => s.stop()));

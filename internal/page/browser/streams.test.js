@@ -38,7 +38,7 @@ test('one of ten thousand streams is found', async () => {
   await page.fill('#filter', 'nowhere');
   await page.clock.runFor(1000);
   await settled(page);
-  assert.equal(await told.textContent(), 'No stream has this in its name.');
+  assert.equal(await told.textContent(), 'No stream name contains this text.');
   await fits(page, 'an empty list');
   await close(page);
 });

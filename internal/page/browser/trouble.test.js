@@ -22,11 +22,11 @@ test('a full store is told, and how to make room', async () => {
   const record = Buffer.alloc(500_000, 'x');
   const fill = () => until(async () => (await fetch(`${server.url}v1/streams/orders/records?create=true`, {method: 'POST', body: record, headers: {Authorization: `Bearer ${server.token}`}})).status === 507);
   await fill();
-  const page = await finds(server, /Appends .*fail: .*budget|Appends go on only until/, /aof trim/);
-  await page.getByText(/^Trim .* larger budget/).waitFor();
+  const page = await finds(server, /Appends .*fail: .*budget|Appends will fail when/, /aof trim/);
+  await page.getByText(/^Trim .* increase the store's budget/).waitFor();
   assert.equal(await page.locator('meter').first().evaluate((m) => m.value / m.max), 1, 'a full budget looks as if there were room');
-  await page.getByRole('link', {name: 'Which streams'}).click();
-  await page.locator('tbody tr', {hasText: 'orders'}).getByText('trimming it frees most').waitFor();
+  await page.getByRole('link', {name: 'Affected streams'}).click();
+  await page.locator('tbody tr', {hasText: 'orders'}).getByText('trim to free space').waitFor();
   await close(page);
   await server.stop();
   await server.again();
@@ -38,7 +38,7 @@ test('a full store is told, and how to make room', async () => {
     await server.again();
   }
   const again = await open(server, 'now'); // nobody has appended since the restart
-  await again.getByText(/Appends .*fail: .*budget|there is no room for the next one/).first().waitFor();
+  await again.getByText(/Appends .*fail: .*budget|there is no space for the next one/).first().waitFor();
   await close(again);
 });
 
@@ -50,7 +50,7 @@ test('a disk without a free byte is drawn', async () => {
     delete now.disk_free; // as the server leaves out what is 0
     await route.fulfill({response, json: now});
   });
-  await page.getByText(/^0 \S+ are free/).waitFor();
+  await page.getByText(/^0 \S+ free/).waitFor();
   await close(page);
 });
 
@@ -62,9 +62,9 @@ test('a bucket that is away is told, with its reason', async () => {
   await server.stop();
   renameSync(bucket, `${bucket}.away`);
   await server.again(); // with nothing to upload
-  const page = await finds(server, 'The bucket is not there', /aof upload --adopt/);
+  const page = await finds(server, 'the bucket is missing', /aof upload --adopt/);
   await page.getByText('The bucket should have 1 pack').waitFor();
-  await page.getByText('has been uploaded, but the bucket does not show now that it is there.').waitFor();
+  await page.getByText('has been uploaded, but the bucket has not confirmed that it still has the data.').waitFor();
   assert.notEqual(await page.locator('.why').first().textContent(), '');
   renameSync(`${bucket}.away`, bucket);
   await close(page);
@@ -76,7 +76,7 @@ test('a backup that is served says so, until somebody makes it the store', async
   assert.equal(store.aof('backup', backup).code, 0);
   await store.stop();
   const server = await Server.start([], backup);
-  const page = await finds(server, /This is a backup with records up to .*, and not the store/, /Stop the copy/);
+  const page = await finds(server, /This is a backup with records up to .*, not the original store/, /Stop the copy/);
   assert.equal(server.aof('retention', 'run', '--confirm').code, 0);
   await page.locator('.finding.good').waitFor();
   await server.stop(); // and nothing is well of a server that does not answer
@@ -86,7 +86,7 @@ test('a backup that is served says so, until somebody makes it the store', async
 
 test('a clock that differs from that of the browser is told', async () => {
   const page = await open(await Server.start(), 'now', {clock: Date.now() - 40.5 * 86_400_000});
-  await page.getByText('The clock of the server is 40 days ahead of the one of this browser').waitFor();
+  await page.getByText("The server's clock is 40 days ahead of this browser's").waitFor();
   await close(page);
 });
 
@@ -102,7 +102,7 @@ test('damage is told, and shown where it is', async () => {
   writeFileSync(file, bytes);
   await server.again();
   const corrupt = /status of 500/;
-  const page = await finds(server, 'gave wrong bytes', /aof verify/, corrupt);
+  const page = await finds(server, 'Data on the disk is damaged', /aof verify/, corrupt);
   await go(page, 'stream/orders');
   await page.locator('.legend').getByText('Damaged').waitFor();
   await go(page, `records/orders?${new URLSearchParams({contains: 'record 1999'})}`);
@@ -112,7 +112,7 @@ test('damage is told, and shown where it is', async () => {
   await close(page);
   await server.stop();
   await server.again(); // which reads nothing of that file
-  const again = await finds(server, 'gave wrong bytes', /aof verify/);
+  const again = await finds(server, 'Data on the disk is damaged', /aof verify/);
   await again.getByRole('button', {name: 'Verify…'}).click();
   await again.getByRole('dialog').getByRole('button', {name: 'Verify', exact: true}).click();
   await again.locator('.done li').getByText(/^orders, records 1,?0\d\d to 1,?0\d\d: journal.*/).waitFor();
@@ -135,8 +135,8 @@ test('damage that the store mends by itself wakes nobody', async () => {
   await page.getByRole('button', {name: 'Verify…'}).click();
   await page.getByRole('dialog').getByRole('button', {name: 'Verify', exact: true}).click();
   await page.locator('.done').waitFor();
-  assert.match(await page.locator('.done').textContent(), /has replaced it|are intact/); // it may be whole before its turn
-  await page.locator('.finding.good').getByText('Everything on the disk was intact').or(page.locator('.finding.good').getByText('No damage has been met')).waitFor();
+  assert.match(await page.locator('.done').textContent(), /has repaired the damage|are intact/); // it may be whole before its turn
+  await page.locator('.finding.good').getByText('All data on the disk was verified').or(page.locator('.finding.good').getByText('No damage has been detected')).waitFor();
   await close(page);
 });
 

@@ -107,7 +107,7 @@ export function storeActions(app) {
     },
     {
       name: 'Apply retention', needs: 'admin', danger: true,
-        about: 'Removes records that exceed their retention limits.',
+      about: 'Removes records that exceed their retention limits.',
       plan: async () => {
         const due = await work('v1/store/retention', {dry_run: true}, () => {});
         return [el('p', null, due.records ? `${many(due.records, 'record')} (${size(due.bytes)}) would be removed.`
@@ -126,7 +126,7 @@ export function storeActions(app) {
       run: async (_, tell, stop) => `${many((await work('v1/store/seal', undefined, tell, stop)).sealed.length, 'file')} sealed.`,
     },
     {
-      name: 'Verify', needs: 'admin', about: 'Reads all data on the disk and checks its checksums.',
+      name: 'Verify', needs: 'admin', about: 'Checks all data on the disk against its checksums.',
       plan: async () => `${size(store().hot_room.used + store().warm_room.used)} would be read. Nothing is changed.`, command: () => command('verify', []),
       run: async (_, tell, stop) => {
         const r = await work('v1/store/verify', {}, tell, stop);
@@ -163,8 +163,9 @@ function whole(text, what) {
 }
 
 /** What can be done with a stream, of which current tells how it is. */
-export function streamActions(current, places, may,
-  done) { return buttons('Manage this stream', () => streamActionsOf(current(), places()), may, done); }
+export function streamActions(current, places, may, done) {
+  return buttons('Manage this stream', () => streamActionsOf(current(), places()), may, done);
+}
 
 function streamActionsOf(info, places) {
   const name = info.name;
@@ -207,7 +208,8 @@ function streamActionsOf(info, places) {
       name: 'Hydrate', needs: 'admin', about: 'Downloads records that are only in the bucket, for faster reads.',
       plan: async () => inTier('cold') ? `${many(inTier('cold'), 'record')} would be downloaded.`
         : 'All records are already on the disk.', command: () => command('hydrate', [], name),
-      run: async (_, tell, stop) => `${many((await work(streamPath(name, '/hydrate'), {}, tell, stop)).packs, 'pack')} downloaded.`,
+      run: async (_, tell, stop) =>
+        `${many((await work(streamPath(name, '/hydrate'), {}, tell, stop)).packs, 'pack')} downloaded.`,
     },
     {
       name: 'Evict', needs: 'admin', about: 'Removes uploaded packs from the disk. Reads then use the bucket.',

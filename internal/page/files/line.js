@@ -40,7 +40,9 @@ function summary(line, {text, isHit, columns}) {
   const head = oneRow([first.type, brief(rows[0], line.time) ?? withoutTime(rows[0], line.time)].filter(Boolean).join(' ')) || '(empty)';
   const find = (row) => text ? row.search(pattern(text)) : -1;
   const row = [head, ...rows.slice(1).map(oneRow)].find((r) => find(r) >= 0);
-  if (!row && isHit && line.records.some((r) => r.bytes)) return `(the hit is later in the record) ${head.slice(0, 400)}`;
+  if (!row && isHit && line.records.some((r) => r.bytes)) {
+    return `(the hit is later in the record) ${head.slice(0, 400)}`;
+  }
   const crash = !row && line.level === 'error' && !/err|fatal|crit|severe|panic|exception/i.test(head) && rows.slice(1).findLast((r) => /^\S*(Error|Exception)\b/.test(r));
   if (crash) return `${head.slice(0, Math.floor(columns * 0.4))} … ${oneRow(crash).slice(0, 400)}`;
   if (!row || row === head && find(row) + text.length < columns) return head.slice(0, 400);

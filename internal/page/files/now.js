@@ -44,7 +44,7 @@ export class Now {
     this.rest = el('section.rest', {'aria-label': 'Uploads and background work'});
     this.sending = el('section.sending', {'aria-label': 'Store-and-forward', hidden: true});
     this.noHistory = el('p.small', {hidden: true},
-      'This program records no history (see aofhttp.History), so the charts start when you opened the web UI.');
+      'This program records no history (see aofhttp.History), so the charts cover only this visit.');
     this.unknown = el('p.small', {hidden: true},
       'Grey areas have no data: the server was not running, or was killed before it saved its statistics.');
     this.node = el('div', null, el('h1.away', null, 'Overview'), this.clocks, this.bucket, this.lease, this.verdict,

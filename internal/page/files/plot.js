@@ -116,7 +116,8 @@ export class Plot {
     this.cross.setAttribute('x1', at);
     this.cross.setAttribute('x2', at);
     this.node.classList.add('pointed');
-    say(this.value, `${moment(this.hour.timeOf(slot)).slice(0, -3)} · ${this.watched[slot] ? this.data.map((d) => d[slot] === null ? '–' : this.text(d[slot])).join(' / ') : 'no data'}`);
+    const values = this.data.map((d) => d[slot] === null ? '–' : this.text(d[slot])).join(' / ');
+    say(this.value, `${moment(this.hour.timeOf(slot)).slice(0, -3)} · ${this.watched[slot] ? values : 'no data'}`);
   }
 
   leave() {

@@ -1,0 +1,60 @@
+// Writes the README's picture of the web UI to the file named by the first argument: the leader of a real pair, with
+// the logs of a made-up shop.
+
+import assert from 'node:assert/strict';
+import {statSync} from 'node:fs';
+import {pathToFileURL} from 'node:url';
+import {close, directory, end, open, Server, until} from './harness.js';
+
+const [path] = process.argv.slice(2), minutes = 180;
+
+// A seeded generator, so that every picture shows the same lines.
+let seed = 58;
+const random = (n) => Math.floor((seed = seed * 48271 % 2147483647) / 2147483647 * n);
+const pick = (...all) => all[random(all.length)];
+const order = () => `order=${48000 + random(2000)}`;
+
+// Each stream's next line. Payments time out during an incident, and rarely otherwise.
+const streams = {
+  web: () => `INFO ${pick('GET /products', 'GET /cart', `GET /products/${random(900)}`, 'POST /checkout')} status=200 `
+    + `duration=${4 + random(60)}ms bytes=${800 + random(9000)} trace=${(2 ** 28 + random(2 ** 30)).toString(16)}`,
+  orders: () => `INFO order ${pick('created', 'paid', 'shipped')} ${order()} customer=${1000 + random(9000)} `
+    + `items=${1 + random(5)} total=${10 + random(190)}.${10 + random(90)} currency=EUR`,
+  payments: (incident) => random(incident ? 3 : 400)
+    ? `INFO payment captured ${order()} method=${pick('card', 'sepa', 'wallet')} duration=${90 + random(300)}ms`
+    : `ERROR payment failed ${order()} error="gateway timeout after 5s" attempt=${1 + random(3)}`,
+  stock: () => random(6) ? `INFO items reserved ${order()} sku=A-${100 + random(900)} warehouse=${pick('east', 'west')}`
+    : `WARN stock is low sku=A-${100 + random(900)} remaining=${1 + random(5)}`,
+};
+
+// Appends three hours of logs, a minute at a time, with one incident in the middle and one at the end.
+async function load(server) {
+  const start = Date.now() - minutes * 60_000;
+  for (let minute = 0; minute < minutes; minute++) {
+    const busy = 60 + minute / 3 + 25 * Math.sin(minute / 14), incident = minute > 70 && minute < 85 || minute > 174;
+    await Promise.all(Object.entries(streams).map(([name, line]) => {
+      const n = Math.round(busy * (name === 'web' ? 2 : 1)) + random(20);
+      const time = (i) => new Date(start + (minute + (i + random(100) / 100) / n) * 60_000).toISOString();
+      const body = Array.from({length: n}, (_, i) => `${time(i)} ${line(incident)}`).join('\n');
+      return server.ask(`v1/streams/${name}/records?create=true&split=lines&event_time=true`, {method: 'POST', body});
+    }));
+  }
+}
+
+try {
+  const bucket = pathToFileURL(directory()).href;
+  const machine = (name) => Server.start(['--cold', bucket, '--lease', '15s', '--name', name]);
+  const leader = await machine('logs-1'), status = async () => (await leader.ask('v1/store')).json();
+  await until(async () => (await status()).pair.role === 'leads');
+  await machine('logs-2');
+  await load(leader);
+  await until(async () => (await status()).pair.followers);
+  const page = await open(leader, 'records', {context: {viewport: {width: 1280, height: 800}, timezoneId: 'UTC'}});
+  await page.locator('#state').getByText('All is well').waitFor();
+  await page.locator('.sum').getByText(/^[\d,]+ lines, [\d,]+ errors$/).waitFor();
+  await page.screenshot({path});
+  await close(page);
+  assert.ok(statSync(path).size < 200_000, `${path} is too large for the README`);
+} finally {
+  await end();
+}
