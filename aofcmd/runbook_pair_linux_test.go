@@ -49,8 +49,8 @@ func (o *onCall) lapses() (back func()) {
 	o.ok2("upload")
 	back = o.withoutBucket()
 	o.findsAmong("lapsed", true)
-	o.fails(exitUnavailable, []string{"lease", "run out"}, "trim", "orders", "--before", "2")
-	o.fails(exitUnavailable, []string{"lease", "run out"}, "append", "orders", "--lock-wait", "0")
+	o.fails(exitUnavailable, []string{"lease", "expired"}, "trim", "orders", "--before", "2")
+	o.fails(exitUnavailable, []string{"lease", "expired"}, "append", "orders", "--lock-wait", "0")
 	return back
 }
 

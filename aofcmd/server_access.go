@@ -180,7 +180,7 @@ func (a *app) may(right aofhttp.Right, stream string) error {
 	if a.caller == nil || a.caller.May != nil && a.caller.May(right, stream) {
 		return nil
 	}
-	what := fmt.Sprintf("this needs the right %q", right)
+	what := fmt.Sprintf("this requires the permission %q", right)
 	if stream != "" {
 		what += " for stream " + quoteName(stream)
 	}

@@ -2,7 +2,8 @@
 // the logs of a made-up shop.
 
 import assert from 'node:assert/strict';
-import {statSync} from 'node:fs';
+import {cpSync, statSync} from 'node:fs';
+import {join} from 'node:path';
 import {pathToFileURL} from 'node:url';
 import {close, directory, end, open, Server, until} from './harness.js';
 
@@ -43,10 +44,12 @@ async function load(server) {
 
 try {
   const bucket = pathToFileURL(directory()).href;
-  const machine = (name) => Server.start(['--cold', bucket, '--lease', '15s', '--name', name]);
+  const machine = (name, dir) => Server.start(['--cold', bucket, '--lease', '15s', '--name', name], dir);
   const leader = await machine('logs-1'), status = async () => (await leader.ask('v1/store')).json();
   await until(async () => (await status()).pair.role === 'leads');
-  await machine('logs-2');
+  const dir = directory(); // different tokens on the follower would fail a health check
+  for (const name of ['tokens.toml', 'first.token']) cpSync(join(leader.dir, name), join(dir, name));
+  await machine('logs-2', dir);
   await load(leader);
   await until(async () => (await status()).pair.followers);
   const page = await open(leader, 'records', {context: {viewport: {width: 1280, height: 800}, timezoneId: 'UTC'}});
