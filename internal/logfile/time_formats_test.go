@@ -79,7 +79,7 @@ func TestATimestampIsUsedWholeOrNotAtAll(t *testing.T) {
 		"02:00:00": {" SGT INFO", " CST +0800"},
 		"04:15:00": {" +0545", "+05:45"},
 		"15:00:00": {" \u22120500", " EST", " -05 [7] LOG:"},
-		"10:00:00": {"z", " utc", "Z -0500", " +0000", " -00:00", " UTC -0.5", " UTC +15551234567"},
+		"10:00:00": {"z", " utc", "Z -0500", " +0000", " -00:00", " UTC -0.5", " UTC +15551234567", " UTC +5.2"},
 		"21:00:00": {"\u202fPM", " p.m.", "pm", " P.M. x", " p.\u00a0m."},
 		"20:00:00": {" PM CEST", " p.m. GMT+2"},
 		"09:00:00": {"", " a.m.", " POST /", " START", " [WEB] x", "-INFO-x", "INFO", " -12.4 C", "\t-1200", " amber"},
@@ -87,7 +87,7 @@ func TestATimestampIsUsedWholeOrNotAtAll(t *testing.T) {
 			" BRT x", " NPT", " MESZ", " ET", " PST", " XYZ [7] LOG:", " Europe/Nowhere", " Pacific Standard Time",
 			" (Central European Summer Time)", "FOO", " +2", " -12 x", " +530", "+25:00", " +02:60", "+020", "+02:0",
 			" UTC+5.5", " +02:00:30", " CET-1", " +020000", " GMT+99", " UTC -1000 points", " [CAT] x", "\tPM", "\tUTC\tx",
-			"\t+0200", " cest", ", UTC", " 下午",
+			"\t+0200", " cest", ", UTC", " 下午", " +05.30", " UTC +5.5", " GMT -3.30",
 		},
 	} {
 		for _, ending := range endings {

@@ -31,6 +31,9 @@ var (
 	nextWord = regexp.MustCompile(`^[\s,]+([A-Za-z]{3,4})\b`)
 	english  = regexp.MustCompile(`^(?i:cat|eat|wat|west|wet|wit)$`)
 
+	// dottedOffset may be an offset, as in "+05.30" or "UTC +5.5". Its digits may be minutes or a fraction of an hour.
+	dottedOffset = regexp.MustCompile(`^(?:0\d|[1-9]|1[0-4])\.(?:00?|50?|30|45|75)$`)
+
 	validOffset = regexp.MustCompile(`^(0?\d|1[0-4])(?::?([0-5]\d))?$`)
 	longZone    = regexp.MustCompile(`^ \(?(?:[A-Z][a-z.]+ ){0,3}` +
 		`(?:Standard|Daylight|Summer|Universal|Mean|European|Pacific|Mountain|Central|Eastern) Time\b`)
@@ -156,7 +159,8 @@ func (s *stamp) cutZone(rest string) (string, error) {
 	// After a space, "-12.4" is part of the message, "+02" and "+5:30" are offsets, and "-12" may be either.
 	certain := m[1] == "" || digits[0] == '0' || process.MatchString(after)
 	clock := strings.Contains(digits, ":")
-	if m[1] != "" && !clock && (strings.Contains(digits, ".") || len(digits) > len("hhmmss")) {
+	dotted := dottedOffset.MatchString(digits) && (certain || universal(s.zoneName))
+	if m[1] != "" && !clock && !dotted && (strings.Contains(digits, ".") || len(digits) > len("hhmmss")) {
 		return rest, nil
 	}
 	parts := validOffset.FindStringSubmatch(digits)
