@@ -67,6 +67,23 @@ func TestALeaderWithAFullDiskKeepsLeadingIfNobodyTakesOver(t *testing.T) {
 	})
 }
 
+func TestALeaderWithAFullDiskWaitsForAFollowerThatIsReady(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		a := w.machine("a").start().leads(0).append(aof.AckBucket, "one")
+		b := w.machine("b")
+		b.disk.SetFree(1 << 20)
+		b.follow()
+		pass(2 * term)
+		a.fillUp()
+		if pass(3 * time.Minute); a.handovers() > 0 {
+			w.Fatal("the lease was offered to a follower without space")
+		}
+		b.disk.SetFree(-1)
+		b.takesOver(2 * time.Minute)
+	})
+}
+
 func TestAMachineHandsOverOnceInTenMinutesAcrossFailovers(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {

@@ -133,8 +133,11 @@ func TestAFollowerSaysBeforehandThatItCannotTakeOver(t *testing.T) {
 			a.appendNoise(1, int(kit.LeastWarmBudget))
 		}, aof.ErrFull},
 		"the tail exceeds its disk": {func(a, b *machine) {
-			b.disk.SetFree(2 << 20)
-			a.appendNoise(10, 300<<10)
+			b.disk.SetFree(2<<20 + 128<<10) // enough for a store without this tail
+			a.appendNoise(1, 160<<10)       // more could end the journal file, whose pack is refused
+		}, aof.ErrFull},
+		"only the reserve of its disk is free": {func(_, b *machine) {
+			b.disk.SetFree(2<<20 + 16<<10) // enough for a store, but not for the reserve of 2 % as well
 		}, aof.ErrFull},
 		"an object of the tail is lost": {func(a, _ *machine) {
 			a.append(aof.AckBucket, "two", "three", "four")
@@ -159,6 +162,17 @@ func TestAFollowerSaysBeforehandThatItCannotTakeOver(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAFollowerThatHasLostItsLockFileIsNotReady(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.machine("a").start().leads(0).append(aof.AckBucket, "one")
+		b := w.machine("b").follow()
+		kit.Expect(w, "remove the lock file", b.disk.Remove("LOCK"), nil)
+		pass(2 * looks)
+		kit.Expect(w, "the follower's problem", b.store.Turn().Problem, aof.ErrReadOnly)
+	})
 }
 
 func TestAFollowerTakesOverWithTheTailThatItHasRead(t *testing.T) {
