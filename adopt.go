@@ -37,8 +37,8 @@ func (u *uploads) mayAdopt(ctx context.Context) error {
 		case !isPack && d.First == 0: // no records are affected
 		case isPack && pack.Uploaded && bucket.Packs.Has(ctx, locator.Object(idIn(d.File), pack)) == nil:
 		default:
-			return fmt.Errorf("%w: it has no manifest, and records on this disk are damaged (%s), so the previous "+
-				"bucket may hold their only copy. To go on without it, use `aof upload --new-bucket` or NewBucket",
+			return fmt.Errorf("%w: it has no manifest, and records on this disk are damaged (%s), so the previous bucket may "+
+				"hold their only copy. To continue without it, use `aof upload --new-bucket` or NewBucket",
 				ErrFenced, d.File)
 		}
 	}

@@ -186,7 +186,7 @@ func (b *copying) intoDir(ctx context.Context, dir string, o *BackupOptions) (r 
 			return nil, err
 		}
 		if inside {
-			return nil, invalidf("that is in the directory of the store; name another one, on another disk if there is one")
+			return nil, invalidf("that is inside the store's directory; choose another one, preferably on another disk")
 		}
 	}
 	if err := to.check(dir); err != nil {

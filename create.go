@@ -130,7 +130,7 @@ func checkStream(name string, o *StreamOptions) error {
 		return nil
 	}
 	if len(o.Metadata) > MaxMetadataBytes {
-		return invalidf("metadata of %d bytes, at most %d are kept", len(o.Metadata), MaxMetadataBytes)
+		return invalidf("metadata of %d bytes, the limit is %d", len(o.Metadata), MaxMetadataBytes)
 	}
 	if o.Retention != nil {
 		return o.Retention.check("Retention")

@@ -214,14 +214,15 @@ func (e *RemainsError) Error() string {
 		}
 	}
 	if len(where) == 0 {
-		where = []string{"files that wait to be used again"}
+		where = []string{"files that are waiting to be reused"}
 	}
 	var kept string
 	if !e.Until.IsZero() {
 		kept = ", some of it at least until " + e.Until.UTC().Format(time.RFC3339) +
 			" (if no other copy of the store is in use, AdoptBucket or `aof upload --adopt` ends that)"
 	}
-	return fmt.Sprintf("aof: records that are to be forgotten may still be in %s%s: %s", strings.Join(where, " and "), kept, strings.TrimPrefix(fmt.Sprint(e.Err), "aof: "))
+	return fmt.Sprintf("aof: records that are to be erased may still be in %s%s: %s",
+		strings.Join(where, " and "), kept, strings.TrimPrefix(fmt.Sprint(e.Err), "aof: "))
 }
 
 // Unwrap returns the error that prevented the removal.

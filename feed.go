@@ -175,7 +175,8 @@ func (f *eventFeed) passed(pack uint64, err error) {
 // expires reports that a rule of the bucket will delete objects.
 func (f *eventFeed) expires(key string, at time.Time) {
 	f.emit(Event{Kind: EventLifecycle, Err: fmt.Errorf(
-		"a rule of the bucket deletes %s on %s, and other objects like it: exempt the prefix of this store from that rule, or their records are lost",
+		"a lifecycle rule of the bucket deletes %s on %s, and other objects like it: "+
+			"exempt the prefix of this store from that rule, or their records are lost",
 		key, at.UTC().Format(time.DateOnly))})
 }
 

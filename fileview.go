@@ -61,7 +61,7 @@ func (v *FileView) open(ctx context.Context) error {
 	v.lone, err = inspect.Open(ctx, v.file, size)
 	switch {
 	case errors.Is(err, inspect.ErrForeign):
-		return fmt.Errorf("%w: %s is neither a pack, nor a hot file, nor the segments of a pack", ErrInvalid, v.path)
+		return fmt.Errorf("%w: %s is neither a pack, nor a journal file, nor the segments of a pack", ErrInvalid, v.path)
 	case err != nil:
 		return translate(fmt.Errorf("%s: %w", v.path, err))
 	}

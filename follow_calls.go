@@ -79,7 +79,7 @@ func handleIn(life *Store, st *Stream) (*Stream, error) {
 	if same && deleted {
 		return nil, fmt.Errorf("%w: stream %q has been deleted", ErrNotFound, st.name)
 	}
-	return nil, fmt.Errorf("%w: the bucket has another history now, without this stream %q", ErrDiverged, st.name)
+	return nil, fmt.Errorf("%w: the bucket's history has been replaced, without this stream %q", ErrDiverged, st.name)
 }
 
 // present returns the handle that answers for st now. That is st itself if the present life lacks the stream.
@@ -175,4 +175,4 @@ func (f *follower) stats(life *Store) Stats {
 }
 
 // errFollowerBackup refuses a backup of a follower.
-var errFollowerBackup = invalidf("a follower has no records on its disk: make the backup on the machine that leads")
+var errFollowerBackup = invalidf("a follower has no records on its disk: make the backup on the leader")

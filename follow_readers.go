@@ -65,7 +65,7 @@ func (r *StoreReader) moveOn() error {
 	e := epochs{ledger: life.ledger}
 	other := known.Store != now.Store || known.Place > now.Place || e.strange(known.Record.Epoch, known.Place)
 	if other && known.Place > 0 {
-		return fmt.Errorf("%w: the bucket has another history now", ErrDiverged)
+		return fmt.Errorf("%w: the bucket's history has been replaced", ErrDiverged)
 	}
 	r.goOn()
 	r.news.Close()

@@ -52,7 +52,7 @@ func unmarkDirectory(s *Store) {
 		return
 	}
 	if err := s.room.Remove(notes.PairName); err != nil {
-		err = fmt.Errorf("commands will still take this directory for that of a pair: %w", err)
+		err = fmt.Errorf("commands will still treat this directory as part of a pair: %w", err)
 		s.events.emit(Event{Kind: EventFailed, Err: err})
 	}
 }

@@ -167,7 +167,8 @@ func (s *Store) checkBucket(ctx context.Context) error {
 	s.ledger.Read(func(c *catalog.Catalog) { parted = c.Parted() })
 	if m := s.coordinator.Mover(); m != nil {
 		if parted && errors.Is(translate(m.Visit(ctx)), ErrFenced) {
-			return fmt.Errorf("%w: this is a backup, and the bucket is the original's; nothing was forgotten: without the bucket, Forget clears the files here", ErrFenced)
+			return fmt.Errorf("%w: this is a backup, and the bucket is the original's; nothing was erased: "+
+				"without the bucket, Forget clears the files here", ErrFenced)
 		}
 		return nil
 	}
@@ -184,7 +185,8 @@ func (s *Store) checkBucket(ctx context.Context) error {
 	if !there {
 		return nil
 	}
-	return fmt.Errorf("%w: the store has objects there that may hold the same records, and was opened without it, or with HotOnly; nothing was forgotten", ErrUnavailable)
+	return fmt.Errorf("%w: the store has objects there that may hold the same records, and was opened without it, "+
+		"or with HotOnly; nothing was erased", ErrUnavailable)
 }
 
 // deleteOrTrim durably deletes or trims the records to be forgotten. It returns, for each stream, the seq below which
@@ -233,7 +235,8 @@ func findStreams(c *catalog.Catalog, name string, id uint32) (live catalog.Strea
 	}
 	live, there := c.ByName(name)
 	if deleted = c.DeletedAs(name); there && len(deleted) > 0 {
-		return live, nil, invalidf("stream %q is number %d, and there are still records of one of that name that was deleted: number %d. Say which one by its number",
+		return live, nil, invalidf("stream %q is number %d, and records remain of a deleted stream of that name: "+
+			"number %d. Select one by its number",
 			name, live.Ordinal, deleted[0])
 	}
 	return live, deleted, nil
@@ -284,9 +287,9 @@ func (s *Store) awaitForgotten(ctx context.Context, f *coordinator.Forgetting) e
 	}
 }
 
-var errStray = fmt.Errorf("%w: it is not known what a damaged journal file holds that the store does not use; remove it", ErrCorrupt)
+var errStray = fmt.Errorf("%w: an unused journal file is damaged, so its contents are unknown; remove it", ErrCorrupt)
 
-var errKeptForCopy = errors.New("aof: another copy of this store may need what is in the bucket")
+var errKeptForCopy = errors.New("aof: another copy of this store may need the objects in the bucket")
 
 func remains(left coordinator.Holders, err error) error {
 	slices.Sort(left.Files)

@@ -269,7 +269,8 @@ func (s *Store) acted(e coordinator.Event) {
 		s.ledger.Read(func(c *catalog.Catalog) { lost = missingAt(c, e.GivenUp, journal.FileName(e.Action.File)) })
 		s.events.emit(Event{
 			Kind: EventDamage, File: e.Action.File, Err: missingError(lost),
-			Detail: "missing records are given up, because their damaged file also holds deleted records and has to go; a backup can still mend them",
+			Detail: "missing records are marked as lost, because their damaged file also holds deleted records and must be " +
+				"removed; they can still be repaired from a backup",
 		})
 		return
 	}

@@ -167,7 +167,7 @@ func (s TypeSet) Check() error {
 		return nil
 	}
 	if n := len(*s.types); n > MaxTypes {
-		return invalidf("a reader can ask for %d types, not %d", MaxTypes, n)
+		return invalidf("a reader can select at most %d types, not %d", MaxTypes, n)
 	}
 	for _, typ := range *s.types {
 		if err := checkLabel("the type", typ, MaxType); err != nil {

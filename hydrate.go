@@ -224,7 +224,8 @@ func (st *Stream) missing(o HydrateOptions) (missing, error) {
 	limit := coordinator.HydrateLimit(s.opts.WarmBudget, s.opts.HotFileSize)
 	if away && limit > 0 && all > limit {
 		return found, &FullError{Used: s.warmRoom.Used(), Budget: s.warmRoom.Limit(), Err: fmt.Errorf(
-			"the packs of the range take %d bytes, but newly cut packs need room too, which leaves %d of the %d in WarmBudget; take a smaller range, or raise WarmBudget",
+			"the packs of the range take %d bytes, but new packs need space too, which leaves %d of the %d in WarmBudget; "+
+				"use a smaller range, or raise WarmBudget",
 			all, limit, s.warmRoom.Limit())}
 	}
 	return found, nil

@@ -217,5 +217,5 @@ func (r *Reader) holdBack(seq uint64, err error) error {
 }
 
 // errViewInBucket refuses InBucket for a view of a directory.
-var errViewInBucket = invalidf("a view of a directory does not know what the bucket has: " +
-	"leave out InBucket, or read the bucket itself")
+var errViewInBucket = invalidf("a view of a directory does not know what the bucket has: omit InBucket, " +
+	"or read the bucket itself")

@@ -152,7 +152,8 @@ func (k *Kept) tell(events *eventFeed) {
 	warn := func(stream, format string, args ...any) {
 		events.emit(Event{Kind: EventKept, Stream: stream, Detail: k.Dir, Err: fmt.Errorf(format, args...)})
 	}
-	warn("", "another machine has taken over: %d records that only this one had are kept; `aof kept` lists them",
+	warn("", "another machine has taken over: %d records that were not yet uploaded were rolled back and saved; "+
+		"`aof kept` lists them",
 		k.Records)
 	if len(k.Damaged) > 0 {
 		warn("", "%w: %d files could not be read, and are kept as they are", ErrCorrupt, len(k.Damaged))
@@ -160,9 +161,9 @@ func (k *Kept) tell(events *eventFeed) {
 	for _, s := range k.Streams {
 		switch {
 		case s.Deleted:
-			warn(s.Name, "the takeover took back the deletion of stream %q: delete or forget it again", s.Name)
+			warn(s.Name, "the failover rolled back the deletion of stream %q: delete or erase it again", s.Name)
 		case s.TrimmedBefore != 0:
-			warn(s.Name, "the takeover took back the trim of stream %q before record %d", s.Name, s.TrimmedBefore)
+			warn(s.Name, "the failover rolled back the trim of stream %q before record %d", s.Name, s.TrimmedBefore)
 		}
 	}
 }

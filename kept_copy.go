@@ -44,7 +44,7 @@ func keepAndClear(ctx context.Context, fsy fsys.FS, opts *Options, theirs winner
 		err = fmt.Errorf("%w: %w", ErrFull, err)
 	}
 	if err != nil {
-		return fmt.Errorf("keep the records that only this directory has: %w", err)
+		return fmt.Errorf("save the rolled-back records: %w", err)
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (k *keeping) run(ctx context.Context) error {
 	}
 	if err == nil && k.dropped > 0 {
 		newEventFeed(k.opts).emit(Event{Kind: EventKept, Detail: fmt.Sprintf(
-			"%d records that only this machine had are not kept: their streams have been deleted since", k.dropped)})
+			"%d rolled-back records were not saved: their streams have been deleted since", k.dropped)})
 	}
 	return err
 }

@@ -75,7 +75,7 @@ func (w *keptWatch) hear(ctx context.Context, c *candidate, leader winner) {
 	if err := forgetDeletedKept(ctx, fsys.Guard(c.fs, c.lock), leader); err == nil {
 		w.heard = leader.catalog.LastSeq()
 	} else if ctx.Err() == nil {
-		c.events.emit(Event{Kind: EventFailed, Detail: "forget the kept records of a deleted stream", Err: err})
+		c.events.emit(Event{Kind: EventFailed, Detail: "erase the rolled-back records of a deleted stream", Err: err})
 	}
 }
 
@@ -133,7 +133,8 @@ func forgetIn(ctx context.Context, fsy fsys.FS, dir string, choose keptChoice) (
 	return found, nil
 }
 
-var errKeptDamage = fmt.Errorf("%w: it is not known what a damaged file holds that was kept; remove it", ErrCorrupt)
+var errKeptDamage = fmt.Errorf("%w: a file of rolled-back records is damaged, so its contents are unknown; remove it",
+	ErrCorrupt)
 
 // forgetNames forgets these streams of a kept store, and those that were deleted there before. The note names a stream
 // until that is done.

@@ -79,7 +79,7 @@ func runsOf(ctx context.Context, fsy fsys.FS, name string, size int64, note func
 		return nil, ctxerr.Error(ctx)
 	}
 	if err != nil {
-		note("%s belongs to no pack that was decided, and cannot be read: %v", name, err)
+		note("%s is not in the catalog, and cannot be read: %v", name, err)
 		return nil, nil
 	}
 	return p.Runs(), nil

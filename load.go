@@ -273,7 +273,8 @@ func (l *loaded) reportPacks(cat *catalog.Catalog, problems []warm.Problem) {
 			continue
 		}
 		if f, hot := cat.File(state.File); hot && f.Pack == p.ID {
-			l.report.Notes = append(l.report.Notes, fmt.Sprintf("%s cannot be read (%v); its records lie in hot file %d too", p.Name, p.Err, state.File))
+			l.report.Notes = append(l.report.Notes, fmt.Sprintf("%s cannot be read (%v); its records are in journal file %d too",
+				p.Name, p.Err, state.File))
 			continue
 		}
 		for _, s := range state.Segments {
@@ -351,7 +352,7 @@ func publicDamage(d read.Damage, stream string) Damage {
 	p := Damage{File: d.File, Offset: d.Offset, Length: d.Length, Stream: stream, First: Seq(d.First), Last: Seq(d.Last), Problem: d.Problem}
 	if d.Ordinal == 0 && d.First != 0 {
 		p.First, p.Last = 0, 0
-		p.Problem = fmt.Sprintf("decision %d of the store: %s", d.First, d.Problem)
+		p.Problem = fmt.Sprintf("metadata change %d of the store: %s", d.First, d.Problem)
 	}
 	return p
 }

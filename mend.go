@@ -183,7 +183,7 @@ func (s *Store) refill(ctx context.Context, backup *View, report *MendReport) (o
 // uploadMended returns when the bucket has all packs and knows of them, or with what keeps it from that.
 func (s *Store) uploadMended(ctx context.Context, there bool) error {
 	if !there {
-		return fmt.Errorf("%w: the bucket does not answer, or has nothing of this store", ErrUnavailable)
+		return fmt.Errorf("%w: the bucket does not respond, or has no data of this store", ErrUnavailable)
 	}
 	if _, err := s.uploads.sealed(ctx); err != nil {
 		return err

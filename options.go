@@ -240,22 +240,26 @@ func (o *Options) withDefaults() (Options, error) {
 	room := batchRoom(c.HotFileSize)
 	setDefault(&c.MaxBatch, min(DefaultMaxBatch, room))
 	if c.MaxBatch > room {
-		return c, invalidf("MaxBatch %d does not fit into a hot file of %d bytes, which has room for batches up to %d; lower it, or raise HotFileSize", c.MaxBatch, c.HotFileSize, room)
+		return c, invalidf("MaxBatch %d does not fit into a journal file of %d bytes, which holds batches of up to %d; "+
+			"lower it, or raise HotFileSize", c.MaxBatch, c.HotFileSize, room)
 	}
 	largest := recordRoom(c.MaxBatch)
 	if largest < 1 {
-		return c, invalidf("MaxBatch %d has no room for a record; at least %d is needed", c.MaxBatch, c.MaxBatch+1-largest)
+		return c, invalidf("MaxBatch %d is too small for a record; at least %d is needed", c.MaxBatch, c.MaxBatch+1-largest)
 	}
 	setDefault(&c.MaxRecord, min(DefaultMaxRecord, largest))
 	if c.MaxRecord > largest {
-		return c, invalidf("MaxRecord %d does not fit into a batch of MaxBatch %d bytes, which has room for %d; lower it, or raise MaxBatch too", c.MaxRecord, c.MaxBatch, largest)
+		return c, invalidf("MaxRecord %d does not fit into a batch of MaxBatch %d bytes, which holds at most %d; lower it, "+
+			"or raise MaxBatch too", c.MaxRecord, c.MaxBatch, largest)
 	}
 	setDefault(&c.MaxUnflushed, DefaultMaxUnflushed)
 	if least := coordinator.LeastBudgetUpTo(c.HotFileSize); c.HotBudget != 0 && c.HotBudget < least {
-		return c, invalidf("HotBudget %d is below %d, the minimum for hot files of %d bytes; raise it, or leave HotFileSize 0", c.HotBudget, least, c.HotFileSize)
+		return c, invalidf("HotBudget %d is below %d, the minimum for journal files of %d bytes; raise it, "+
+			"or leave HotFileSize 0", c.HotBudget, least, c.HotFileSize)
 	}
 	if least := coordinator.LeastWarmBudget(c.HotFileSize); c.WarmBudget != 0 && c.WarmBudget < least && !c.HotOnly {
-		return c, invalidf("WarmBudget %d is below %d, the minimum for packs cut from hot files of %d bytes; raise it, lower HotFileSize, or set HotOnly", c.WarmBudget, least, c.HotFileSize)
+		return c, invalidf("WarmBudget %d is below %d, the minimum for packs made from journal files of %d bytes; "+
+			"raise it, lower HotFileSize, or set HotOnly", c.WarmBudget, least, c.HotFileSize)
 	}
 	if c.LocalAge != 0 && c.Cold == nil {
 		return c, invalidf("LocalAge %v removes records that are also in a bucket, but there is no bucket; set Cold, or leave LocalAge 0", c.LocalAge)
@@ -270,7 +274,7 @@ func (o *Options) withDefaults() (Options, error) {
 		c.RetentionShare = DefaultRetentionShare
 	}
 	if !(c.RetentionShare > 0 && c.RetentionShare <= 1) { // not NaN either
-		return c, invalidf("RetentionShare %v is not a share: above 0, and 1 at most", c.RetentionShare)
+		return c, invalidf("RetentionShare %v must be above 0 and at most 1", c.RetentionShare)
 	}
 	if c.WhenFull > WaitWhenFull {
 		return c, invalidf("WhenFull %d is neither FailWhenFull nor WaitWhenFull", c.WhenFull)

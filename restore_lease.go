@@ -54,7 +54,7 @@ func (r *restore) awaitLease(ctx context.Context) error {
 	}
 	renewed, err := r.watchLease(ctx, r.watch.MayTake)
 	if renewed {
-		return fmt.Errorf("%w: %s leads and is renewing its lease", ErrFenced, r.watch.head.Lease.Name)
+		return fmt.Errorf("%w: %s is the leader and is renewing its lease", ErrFenced, r.watch.head.Lease.Name)
 	}
 	return err
 }

@@ -72,9 +72,9 @@ func sendingError(server string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, unsent.ErrStopped):
-		return fmt.Errorf("%w: the store does not send to %s, or somebody has stopped that", ErrNotFound, server)
+		return fmt.Errorf("%w: the store does not send to %s, or sending was stopped", ErrNotFound, server)
 	}
-	return fmt.Errorf("note what is sent to %s: %w", server, translate(err))
+	return fmt.Errorf("save the progress of sending to %s: %w", server, translate(err))
 }
 
 // SendNote is the outcome of an attempt to send.
@@ -194,7 +194,7 @@ func (g *Sending) stateOf(to *unsent.Server, names []catalog.Named) SendState {
 		Failure: to.Failure, Stopped: to.Stopped, StoppedSince: at(to.StoppedMs),
 	}
 	if to.Unreadable {
-		state.Failure = "the file of this name, which says where the store sends to, cannot be read"
+		state.Failure = "this file, which records the server that the store sends to, cannot be read"
 	}
 	for _, n := range names {
 		var s catalog.StreamState
@@ -230,5 +230,5 @@ func keptFor(err error, servers []string) error {
 		return err
 	}
 	return fmt.Errorf("%w; records beyond their limits are kept until they are sent to %s: send them, "+
-		"or give them up with `aof send --stop URL` or Sending.Stop", err, strings.Join(servers, " and "))
+		"or abandon them with `aof send --stop URL` or Sending.Stop", err, strings.Join(servers, " and "))
 }

@@ -139,7 +139,7 @@ func (r *StoreReader) resume(ctx context.Context, p Position) error {
 		return diverged("the position is from another store")
 	}
 	if p.Place > r.placed {
-		return diverged("the position is behind record %d of all streams, and the last one is %d", p.Place, r.placed)
+		return diverged("the position is after record %d of all streams, and the last one is %d", p.Place, r.placed)
 	}
 	if e := (epochs{ledger: r.ledger}); e.strange(p.Record.Epoch, p.Place) {
 		return diverged(anotherLife)

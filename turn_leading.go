@@ -170,13 +170,13 @@ func (l *leading) tell(now lease.Status) {
 	case now.Lapsed && errors.Is(now.Trouble, lease.ErrSuspended):
 		s.events.emit(Event{Kind: EventLapsed, Err: fmt.Errorf("%w: %w", ErrFull, now.Trouble)})
 	case now.Lapsed:
-		why := cmp.Or(now.Trouble, errors.New("the bucket has not answered in time, or this machine has slept"))
+		why := cmp.Or(now.Trouble, errors.New("the bucket has not responded in time, or this machine was paused"))
 		s.events.emit(Event{Kind: EventLapsed, Err: fmt.Errorf(
-			"%w: the lease of %v has run out, and appends wait until it is renewed: %w", ErrUnavailable, s.opts.Lease, why)})
+			"%w: the lease of %v has expired, and appends wait until it is renewed: %w", ErrUnavailable, s.opts.Lease, why)})
 	default:
 		s.uploads.mover.Retry()
 		s.uploads.ask() // the pause after the failed uploads may be long by now
-		s.events.emit(Event{Kind: EventRenewed, Detail: "the lease holds again, and appends go on"})
+		s.events.emit(Event{Kind: EventRenewed, Detail: "the lease has been renewed, and appends continue"})
 	}
 }
 
@@ -249,6 +249,6 @@ func (l *leading) stop(durable bool) {
 	}
 	if err != nil {
 		s.events.emit(Event{Kind: EventFailed, Err: fmt.Errorf(
-			"the lease is not given back, so another machine takes over only when it has run out: %w", err)})
+			"the lease was not released, so another machine takes over only when it has expired: %w", err)})
 	}
 }

@@ -146,7 +146,7 @@ func (c *candidate) hasRoom(tailBytes int64) error {
 		needs += budget.Untouched(u.Total)
 	}
 	if err == nil && (u.Free < needs || u.NoNames) {
-		return fmt.Errorf("%w: the disk has no room for the store, which needs %d KiB: %w",
+		return fmt.Errorf("%w: the disk has no space for the store, which needs %d KiB: %w",
 			ErrFull, needs>>10, fsys.ErrNoSpace)
 	}
 	return nil

@@ -79,7 +79,7 @@ func (h *holding) stand(head *cold.Head, o *Options, past suspicions) (standing,
 	case h.Store == [16]byte{}, h.Store != head.Store && h.blank:
 		return noStore, nil
 	case h.Store != head.Store:
-		return 0, fmt.Errorf("%w: it is store %x's, and the directory holds store %x; name an empty directory, "+
+		return 0, fmt.Errorf("%w: its owner is store %x, and the directory holds store %x; name an empty directory, "+
 			"or the bucket of this store", cold.ErrOtherStore, head.Store, h.Store)
 	}
 	switch goesOn, err := h.Follows(head); {
@@ -135,7 +135,7 @@ func (c *candidate) probe(ctx context.Context) error {
 		err = cold.MayList(limited, c.opts.Cold)
 	}
 	if err != nil && limited.Err() != nil {
-		err = fmt.Errorf("probe the bucket: %w: no answer within %v", object.ErrUnavailable, probeWithin)
+		err = fmt.Errorf("probe the bucket: %w: no response within %v", object.ErrUnavailable, probeWithin)
 	}
 	if errors.Is(err, object.ErrDenied) {
 		c.again = time.Now().Add(10 * triesAgain)

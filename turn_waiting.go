@@ -90,7 +90,7 @@ func (c *candidate) await(ctx context.Context) (*Store, error) {
 		if s == nil && ctx.Err() != nil {
 			err = ctxerr.Error(ctx)
 			if problem := c.turn().Problem; problem != nil {
-				err = fmt.Errorf("%w; this machine could not take its turn: %w", err, problem)
+				err = fmt.Errorf("%w; this machine could not become the leader: %w", err, problem)
 			}
 		}
 		if s != nil || err != nil {
@@ -117,7 +117,7 @@ func (c *candidate) step(ctx context.Context) (s *Store, pause time.Duration, er
 	limited, cancel := context.WithTimeout(ctx, lookWithin)
 	head, err := c.bucket.Look(limited)
 	if err != nil && limited.Err() != nil {
-		err = fmt.Errorf("read the head of the bucket: %w: no answer within %v", object.ErrUnavailable, lookWithin)
+		err = fmt.Errorf("read the bucket's manifest: %w: no response within %v", object.ErrUnavailable, lookWithin)
 	}
 	cancel()
 	switch {
@@ -133,8 +133,8 @@ func (c *candidate) step(ctx context.Context) (s *Store, pause time.Duration, er
 	case c.holds.Store != [16]byte{} || !notes.PairHasLog(c.fs):
 		return c.lead(ctx, nil)
 	default:
-		err = fmt.Errorf("%w. This machine has followed a log, so it starts no second one: "+
-			"mount the bucket's disk, or remove %s from the directory", err, notes.PairName)
+		err = fmt.Errorf("%w. This machine has been a follower, so it does not start a new log: mount the bucket's disk, "+
+			"or remove %s from the directory", err, notes.PairName)
 	}
 	c.say(c.leader(), translate(err))
 	c.answer(translate(err))
@@ -151,7 +151,7 @@ func (c *candidate) act(ctx context.Context, head *cold.Head) (s *Store, pause t
 		c.endInterim()
 	}
 	if len(c.asked) > 0 && stand != atHome && c.watch.Alive() {
-		c.answer(fmt.Errorf("%w: %s is alive: it changed the head of the bucket %v ago", ErrFenced,
+		c.answer(fmt.Errorf("%w: %s is alive: it changed the bucket's manifest %v ago", ErrFenced,
 			nameIn(head.Lease), c.watch.Still().Round(time.Second)))
 	}
 	due := c.watch.MayTake() || len(c.asked) > 0 && c.watch.Quiet()
@@ -266,15 +266,15 @@ func (c *candidate) leader() cold.Lease {
 
 // say notes for which machine this one waits, and why it could not take over. It reports a change as an event.
 func (c *candidate) say(leader cold.Lease, problem error) {
-	detail := fmt.Sprintf("%s leads, with a lease of %v; this machine waits for its turn", leader.Name, leader.Length)
+	detail := fmt.Sprintf("%s is the leader, with a lease of %v; this machine is a follower", leader.Name, leader.Length)
 	switch {
 	case !c.seen:
-		detail = "this machine waits for the bucket"
+		detail = "this machine is waiting for the bucket"
 	case leader.Length == 0:
 		detail = "the bucket has an owner without a lease"
 		problem = cmp.Or(problem, errNoLease)
 	case leader.Name == "":
-		detail = "no machine leads, and this one has not taken over yet"
+		detail = "no machine is the leader, and this one has not taken over yet"
 	}
 	c.mu.Lock()
 	other := leader.Name != c.mu.leader.Name || leader.Address != c.mu.leader.Address
@@ -291,8 +291,8 @@ func (c *candidate) say(leader cold.Lease, problem error) {
 
 var errUnchecked = fmt.Errorf("%w: this machine has not finished its first check of the bucket", ErrUnavailable)
 
-var errNoLease = fmt.Errorf("%w: its owner has no lease, so nothing takes over by itself; "+
-	"give the owner a lease, or use `aof take` if it is gone", ErrFenced)
+var errNoLease = fmt.Errorf("%w: its owner has no lease, so there is no automatic failover; give the owner a lease, "+
+	"or use `aof promote` if it is gone", ErrFenced)
 
 // announce makes this machine known to the leader. It reports the first failure in a row.
 func (c *candidate) announce(ctx context.Context) {

@@ -155,8 +155,8 @@ func awaitedPuts(ctx context.Context, until time.Time) error {
 		until.UTC().Format(time.RFC3339), ctxerr.Error(ctx))
 }
 
-var errUnknownObjects = errors.New("aof: another copy of this store has put these objects, and it is not known " +
-	"what they hold; delete them once that copy is of no use any more")
+var errUnknownObjects = errors.New("aof: another copy of this store uploaded these objects, " +
+	"and their contents are unknown; delete them once that copy is no longer needed")
 
 // sealed returns when all files that are sealed by now are in the bucket, and their decisions are shipped. passed
 // has the errors of the files and packs that were skipped; they do not hold up the others.

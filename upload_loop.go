@@ -212,8 +212,8 @@ func (r *rhythm) withoutTail(why error) {
 		r.every = refusedRetry // packs each second would cost twice as many requests, and many merges
 	}
 	r.store.events.emit(Event{Kind: EventFailed, Err: translate(why), Detail: "the bucket refuses objects under tail/, " +
-		"so records are uploaded as packs: when their file is full, when UploadEvery says, or when a caller waits; " +
-		"the tail is tried again in an hour"})
+		"so records are uploaded as packs: when their file is full, at the UploadEvery interval, or when a caller waits; " +
+		"the journal tail is tried again in an hour"})
 }
 
 // relieve has the open hot file cut and uploaded while the tail is crowded. The tail goes on meanwhile.

@@ -177,12 +177,12 @@ func (v *View) Full() error {
 	}
 	room, err := budget.New(v.fs, v.opts.HotBudget, budget.WhoAsks, ".", journal.Dir, snapshot.Dir)
 	if err != nil {
-		return fmt.Errorf("look at the room of the store: %w", err)
+		return fmt.Errorf("check the space of the store: %w", err)
 	}
 	if v.opts.Cold == nil && !v.opts.HotOnly {
 		packs, err := budget.New(v.fs, v.opts.WarmBudget, budget.Everybody)
 		if err != nil {
-			return fmt.Errorf("look at the room of the packs: %w", err)
+			return fmt.Errorf("check the space of the packs: %w", err)
 		}
 		v.loaded.ledger.Read(func(c *catalog.Catalog) {
 			v.loaded.journal.Room.LeaveForPacks(coordinator.SpareOf(c, packs.Whole(), v.opts.HotFileSize))

@@ -140,7 +140,8 @@ func (s *Store) full(err error) error {
 	}
 	s.ledger.Read(func(c *catalog.Catalog) {
 		if kept := snapshot.Room(c); e.Budget > 0 && kept > e.Budget/3 {
-			e.Err = fmt.Errorf("%w; up to %d KiB of that are for the entries of %d packs and %d streams: raise HotBudget, or have fewer packs with a larger HotFileSize or WarmBudget",
+			e.Err = fmt.Errorf("%w; up to %d KiB of that are for the entries of %d packs and %d streams: raise HotBudget, "+
+				"or have fewer packs with a larger HotFileSize or WarmBudget",
 				err, kept>>10, c.PackCount(), c.Len())
 		}
 	})
@@ -155,7 +156,7 @@ func (s *Store) leftOut() error {
 	if uploaded == 0 || s.opts.Cold != nil || s.opts.HotOnly {
 		return nil
 	}
-	return fmt.Errorf("%w: the store was opened without it, and packs lie there", ErrUnavailable)
+	return fmt.Errorf("%w: the store was opened without it, and some packs are stored there", ErrUnavailable)
 }
 
 // mostPinned is the most streams that are named as pinning a file.

@@ -109,11 +109,12 @@ func beginOf(o *aof.StoreReaderOptions) (url.Values, error) {
 	case len(begin) > 1:
 		return nil, fmt.Errorf("%w: StoreReaderOptions has more than one of After, FromTime and Last; use one of them", aof.ErrInvalid)
 	case o.Last != 0 && o.Only != nil:
-		return nil, fmt.Errorf("%w: a server does not know StoreReaderOptions.Only, so it cannot count the Last records of these streams; use Prefix or Names", aof.ErrInvalid)
+		return nil, fmt.Errorf("%w: a server does not support StoreReaderOptions.Only, "+
+			"so it cannot count the Last records of these streams; use Prefix or Names", aof.ErrInvalid)
 	case o.FromSeq != nil:
-		return nil, fmt.Errorf("%w: a server does not know StoreReaderOptions.FromSeq; use After", aof.ErrInvalid)
+		return nil, fmt.Errorf("%w: a server does not support StoreReaderOptions.FromSeq; use After", aof.ErrInvalid)
 	case o.LocalOnly:
-		return nil, fmt.Errorf("%w: a server does not read with LocalOnly", aof.ErrInvalid)
+		return nil, fmt.Errorf("%w: a server does not support LocalOnly", aof.ErrInvalid)
 	}
 	return begin, o.Types.Check()
 }
@@ -133,17 +134,17 @@ func (c *Client) pageOfAll(ctx context.Context, query url.Values, waits bool) (p
 			return foreign(rq, res)
 		}
 		if page.at, err = aof.ParsePosition(res.Header.Get("Aof-Cursor")); err != nil {
-			return fmt.Errorf("the answer does not say where to go on: %w", err)
+			return fmt.Errorf("the response has no position to resume from: %w", err)
 		}
 		if res.StatusCode == http.StatusNoContent {
 			return nil
 		}
 		b, err := io.ReadAll(res.Body)
 		if err != nil {
-			return fmt.Errorf("the answer was cut off: %w", err)
+			return fmt.Errorf("the response was truncated: %w", err)
 		}
 		if page.records, err = recordsOfAll(b, page.at.Store); err != nil {
-			return fmt.Errorf("the answer cannot be read: %w", err)
+			return fmt.Errorf("the response cannot be read: %w", err)
 		}
 		return nil
 	}

@@ -93,7 +93,7 @@ func (r *Reader) advance() error {
 	}
 	if r.done = a.whole && r.ends; !r.done {
 		r.cut = true
-		r.trouble.Store(new("the answer was cut off: " + err.Error()))
+		r.trouble.Store(new("the response was truncated: " + err.Error()))
 	}
 	return nil
 }

@@ -75,7 +75,7 @@ func explainOlder(err error) error {
 	}
 	for _, words := range []string{"there is an item 'y'", "there is an item 'h'", `there is no parameter "type"`} {
 		if strings.HasPrefix(answer.Detail, words) {
-			return fmt.Errorf("the server is of an older version, which knows neither types nor headers: %w", err)
+			return fmt.Errorf("the server is an older version, which supports neither types nor headers: %w", err)
 		}
 	}
 	return err

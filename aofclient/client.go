@@ -165,7 +165,8 @@ func New(address string, o *Options) (*Client, error) {
 	dial := (&net.Dialer{Timeout: 10 * time.Second}).DialContext
 	if dir, is := strings.CutPrefix(address, "unix:"); is {
 		if dir = strings.TrimPrefix(dir, "//"); dir == "" || c.o.HTTP != nil {
-			return nil, fmt.Errorf("%w: unix: needs the directory of a store behind it, and no Options.HTTP", aof.ErrInvalid)
+			return nil, fmt.Errorf("%w: unix: must be followed by the directory of a store, "+
+				"and cannot be used with Options.HTTP", aof.ErrInvalid)
 		}
 		c.base = "http://store"
 		dial = func(ctx context.Context, _, _ string) (net.Conn, error) { return conns.DialSocket(ctx, dir) }
@@ -197,7 +198,7 @@ func New(address string, o *Options) (*Client, error) {
 func cleanToken(token string) (string, error) {
 	token = strings.TrimSpace(strings.TrimPrefix(token, "\ufeff")) // some editors mark UTF-8
 	if strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
-		return "", fmt.Errorf("%w: the token has a space or a line break in it, and is none", aof.ErrInvalid)
+		return "", fmt.Errorf("%w: the token contains a space or a line break", aof.ErrInvalid)
 	}
 	return token, nil
 }

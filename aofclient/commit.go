@@ -89,7 +89,7 @@ func commitRequest(c *Client, commit *aof.Commit) (*request, error) {
 // checkCommit refuses a commit that would not arrive as it is: JSON changes texts that are not UTF-8.
 func checkCommit(commit *aof.Commit) error {
 	if commit != nil && len(commit.Groups) > 0 {
-		return fmt.Errorf("%w: only a Store takes a commit with Groups", aof.ErrInvalid)
+		return fmt.Errorf("%w: only a Store accepts a commit with Groups", aof.ErrInvalid)
 	}
 	switch {
 	case commit == nil || len(commit.Append) == 0:

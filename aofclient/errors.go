@@ -53,12 +53,14 @@ type LostError struct {
 
 func (e *LostError) Error() string {
 	if e.Stream == "" {
-		return fmt.Sprintf("aof: the request may have been carried out or not, because the answer was lost: %v", e.Err)
+		return fmt.Sprintf("aof: the request may or may not have been applied, because the response was lost: %v", e.Err)
 	}
 	if e.First != 0 {
-		return fmt.Sprintf("aof: stream %q: records %d..%d may have been appended or not, because the answer was lost: %v", e.Stream, e.First, e.Last, e.Err)
+		return fmt.Sprintf("aof: stream %q: records %d..%d may or may not have been appended, "+
+			"because the response was lost: %v", e.Stream, e.First, e.Last, e.Err)
 	}
-	return fmt.Sprintf("aof: stream %q: what was asked for may have been done or not, because the answer was lost: %v", e.Stream, e.Err)
+	return fmt.Sprintf("aof: stream %q: the request may or may not have been applied, because the response was lost: %v",
+		e.Stream, e.Err)
 }
 
 // Is matches aof.ErrUnsettled.
@@ -86,7 +88,9 @@ type behindError struct {
 func (e *behindError) Error() string { return fmt.Sprintf("aof: stream %q: %s", e.Stream, e.why()) }
 
 func (e *behindError) why() string {
-	return fmt.Sprintf("the server lacks records %d..%d, which it had acknowledged to this client: another machine took over without them, its store was put back from an older copy, or the stream was deleted and made again. Nothing was appended; the next append goes on at record %d",
+	return fmt.Sprintf("the server lacks records %d..%d, which it had acknowledged to this client: a failover rolled "+
+		"them back, its store was restored from an older copy, "+
+		"or the stream was deleted and recreated. Nothing was appended; the next append continues at record %d",
 		e.Next, e.known, e.goesOn)
 }
 
@@ -109,7 +113,9 @@ func unreachable(err error) error {
 	return &unreachableError{err}
 }
 
-func (e *unreachableError) Error() string { return "aof: the server does not answer: " + e.err.Error() }
+func (e *unreachableError) Error() string {
+	return "aof: the server does not respond: " + e.err.Error()
+}
 
 // Is matches aof.ErrUnavailable, so that aof.Retryable is true.
 func (e *unreachableError) Is(target error) bool { return matches(aof.ErrUnavailable, target) }
@@ -199,10 +205,10 @@ func refusal(rq *request, res *http.Response) *failure {
 		var p problem
 		if err == nil && json.Unmarshal(b, &p) == nil && p.Kind != "" {
 			if p.Kind == "token" && res.Request != nil && res.Request.Header.Get("Authorization") == "" {
-				p.Detail = "the server wants a token: set Options.Token to what `aof token create` printed"
+				p.Detail = "the server requires a token: set Options.Token to what `aof token create` printed"
 			}
 			if rq.bucket && (p.Kind == "no-route" || strings.HasPrefix(p.Detail, "there is no parameter ")) {
-				p.Kind, p.Detail = "invalid", "the server is too old to say what its bucket has: upgrade it"
+				p.Kind, p.Detail = "invalid", "the server is too old to report which records are in its bucket: upgrade it"
 			}
 			if rq.commit != nil && p.Kind == "no-route" {
 				p.Kind, p.Detail = "invalid", "the server is too old for commits: upgrade it"
@@ -212,7 +218,7 @@ func refusal(rq *request, res *http.Response) *failure {
 			return f
 		}
 		if err != nil {
-			return &failure{err: unreachable(fmt.Errorf("the answer was cut off: %w", err)), maybe: rq.changes, passes: true}
+			return &failure{err: unreachable(fmt.Errorf("the response was truncated: %w", err)), maybe: rq.changes, passes: true}
 		}
 	}
 	unread := isUnread(res)

@@ -95,8 +95,8 @@ func (w *bucketWait) acrossTakeover(ctx context.Context) error {
 		case err == nil:
 			w.answer = answer
 		case w.again.settles(err) && !errors.Is(err, aof.ErrUnsettled):
-			why := fmt.Sprintf("another machine took over before the bucket had records %d..%d: "+
-				"they are not in the stream, and may be appended again", w.first, w.last)
+			why := fmt.Sprintf("a failover rolled back records %d..%d before they were uploaded: they are not in the stream, "+
+				"and may be appended again", w.first, w.last)
 			w.verdict = &takenBackError{aof.DivergedError{Stream: w.st.name, Seq: w.first, Why: why}}
 		default:
 			return err
@@ -156,7 +156,8 @@ func (w *bucketWait) poll(ctx context.Context) error {
 		case !w.durable:
 			query.Set("wait", "0")
 		case p.Kind != "not-yet":
-			return cmp.Or(rq.typed(p), errors.New(cmp.Or(p.Detail, "the server does not say what the bucket has")))
+			return cmp.Or(rq.typed(p), errors.New(cmp.Or(p.Detail, "the server does not report which records are "+
+				"in the bucket")))
 		default: // a server with too many waits answers at once
 			_ = rest.wait(ctx, 0, nil) // the call meets the end of ctx too
 		}

@@ -37,7 +37,8 @@ func (l *link) answered(ctx context.Context, began *reach) {
 	}
 	close(began.back)
 	if began.lost {
-		l.log.LogAttrs(ctx, slog.LevelInfo, "the server is reached again", l.server, slog.Duration("after", time.Since(began.since)))
+		l.log.LogAttrs(ctx, slog.LevelInfo, "the server is reachable again",
+			l.server, slog.Duration("after", time.Since(began.since)))
 	}
 }
 
@@ -53,9 +54,10 @@ func (l *link) doubted(f *failure) {
 func (l *link) retried(ctx context.Context, rq *request, f *failure, waits bool) {
 	why := slog.String("error", f.err.Error())
 	if waits && !f.reached && !f.began.lost && l.state.CompareAndSwap(f.began, &reach{lost: true, since: time.Now(), back: f.began.back}) {
-		what := "the server is not reached, and is tried again until it is"
+		what := "the server is unreachable; retrying"
 		if errors.Is(f.err, syscall.EMFILE) {
-			what = "this program may open no more files, so requests wait for a connection: raise its limit, or follow fewer streams one by one"
+			what = "this program has reached its limit of open files, so requests wait for a connection: raise the limit, " +
+				"or use fewer live readers"
 		}
 		l.log.LogAttrs(ctx, slog.LevelWarn, what, l.server, why)
 	}
@@ -63,5 +65,6 @@ func (l *link) retried(ctx context.Context, rq *request, f *failure, waits bool)
 	if waits && f.reached && f.began.busy.CompareAndSwap(false, true) {
 		level = slog.LevelWarn
 	}
-	l.log.LogAttrs(ctx, level, "a request is tried again", l.server, slog.String("method", rq.method), slog.String("stream", rq.stream), why)
+	l.log.LogAttrs(ctx, level, "retrying a request",
+		l.server, slog.String("method", rq.method), slog.String("stream", rq.stream), why)
 }

@@ -62,7 +62,7 @@ func TestARestartIsLoggedOnceHoweverManyWaitForIt(t *testing.T) {
 		reading.Wait()
 	}
 	check(t, c.Close())
-	lost, back := strings.Count(log.String(), "level=WARN"), strings.Count(log.String(), "is reached again")
+	lost, back := strings.Count(log.String(), "level=WARN"), strings.Count(log.String(), "is reachable again")
 	if lost != restarts || back != restarts || strings.Count(log.String(), "\n") != lost+back {
 		t.Errorf("%d restarts are\n%s", restarts, log)
 	}
@@ -119,7 +119,7 @@ func TestAServerIsBackAlsoIfNothingComes(t *testing.T) {
 			ctx, leave := context.WithDeadline(t.Context(), back.Add(5*time.Second))
 			defer leave()
 			is(t, follow(ctx, c), context.DeadlineExceeded)
-			if strings.Count(log.String(), "is not reached") != 1 || strings.Count(log.String(), "is reached again") != 1 {
+			if strings.Count(log.String(), "is unreachable") != 1 || strings.Count(log.String(), "is reachable again") != 1 {
 				t.Errorf("%s: within five seconds, the log says\n%s", what, &log)
 			}
 		})

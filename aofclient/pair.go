@@ -62,7 +62,7 @@ type attendance struct {
 }
 
 // errPassedOver ends the attempts at a machine once another one leads.
-var errPassedOver = errors.New("another machine of the pair leads now")
+var errPassedOver = errors.New("another machine of the pair is the leader now")
 
 // parseAddresses reads the URLs of one server or of several.
 func parseAddresses(addresses string) (all []*machine, err error) {
@@ -70,8 +70,8 @@ func parseAddresses(addresses string) (all []*machine, err error) {
 		u, err := url.Parse(address)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Contains(u.Host, ",") ||
 			u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-			return nil, fmt.Errorf("%w: the address of a server is one such as https://logs.example or unix:DIR, "+
-				"and that of a pair https://logs-1.example,https://logs-2.example; not %q", aof.ErrInvalid, address)
+			return nil, fmt.Errorf("%w: the address of a server must look like https://logs.example or unix:DIR, "+
+				"and that of a pair like https://logs-1.example,https://logs-2.example; not %q", aof.ErrInvalid, address)
 		}
 		u.Path, u.RawPath = strings.TrimSuffix(u.Path, "/"), strings.TrimSuffix(u.RawPath, "/")
 		all = append(all, &machine{base: u})

@@ -97,7 +97,7 @@ func (st *Stream) Reader(ctx context.Context, o aof.ReaderOptions) (*Reader, err
 	case o.To != 0 && o.ToNewest:
 		return nil, fmt.Errorf("%w: ReaderOptions has To and ToNewest; use one of them", aof.ErrInvalid)
 	case o.LocalOnly, o.Undurable:
-		return nil, fmt.Errorf("%w: a server reads neither with LocalOnly nor with Undurable", aof.ErrInvalid)
+		return nil, fmt.Errorf("%w: a server supports neither LocalOnly nor Undurable", aof.ErrInvalid)
 	case ctx.Err() != nil:
 		return nil, ctxerr.Error(ctx)
 	}
@@ -272,7 +272,7 @@ func (r *Reader) take(rec *aof.Record) error {
 		case wire.ItemPassed:
 			at, err := aof.ParseCursor(string(content))
 			if err != nil || r.types == nil || at.Stream != r.at.Stream || at.Seq < r.at.Seq {
-				return r.broken(fmt.Errorf("%.100q is no cursor behind record %d", content, r.at.Seq))
+				return r.broken(fmt.Errorf("%.100q is not a cursor after record %d", content, r.at.Seq))
 			}
 			r.at, r.pause = at, pause{}
 		case wire.ItemTail:
@@ -308,7 +308,7 @@ func (r *Reader) record(rec *aof.Record, content []byte) error {
 	}
 	if at.Seq <= r.at.Seq || at.Seq != r.at.Seq+1 && r.types == nil {
 		*rec = aof.Record{}
-		return r.broken(fmt.Errorf("record %d stands behind record %d", at.Seq, r.at.Seq))
+		return r.broken(fmt.Errorf("record %d follows record %d", at.Seq, r.at.Seq))
 	}
 	r.before.Fill(rec)
 	r.at, r.tail, r.pause = at, false, pause{}
@@ -318,7 +318,7 @@ func (r *Reader) record(rec *aof.Record, content []byte) error {
 // broken is the error of an answer that cannot be understood. The next call asks again.
 func (r *Reader) broken(err error) error {
 	r.hangUp()
-	return fmt.Errorf("aof: stream %q: the answer of %s cannot be read: %w", r.st.name, r.st.c.address, err)
+	return fmt.Errorf("aof: stream %q: the response of %s cannot be read: %w", r.st.name, r.st.c.address, err)
 }
 
 // problem is why the server cannot go on, or nil if it is worth asking again by itself.

@@ -263,7 +263,7 @@ func (c *Client) promptly(ctx context.Context, rq *request) *failure {
 	}
 	hangUp()
 	if !inTime && ctx.Err() == nil && errors.Is(f.err, context.Canceled) {
-		f.err = &unreachableError{fmt.Errorf("it has taken the request, and said nothing for %s", silence)}
+		f.err = &unreachableError{fmt.Errorf("it accepted the request, but has not responded for %s", silence)}
 	}
 	return f
 }
@@ -355,13 +355,13 @@ func takeJSON(rq *request, res *http.Response, v any) error {
 	}
 	b, err := io.ReadAll(io.LimitReader(res.Body, mostAnswer))
 	if err != nil {
-		return fmt.Errorf("the answer was cut off: %w", err)
+		return fmt.Errorf("the response was truncated: %w", err)
 	}
 	if v == nil {
 		return nil
 	}
 	if err := json.Unmarshal(b, v); err != nil {
-		return fmt.Errorf("the answer cannot be read: %w", err)
+		return fmt.Errorf("the response cannot be read: %w", err)
 	}
 	return nil
 }

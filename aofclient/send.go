@@ -135,7 +135,7 @@ func (c *Client) Senders(ctx context.Context) ([]Sender, error) {
 func tooOld(err error) error {
 	var answer *AnswerError
 	if errors.As(err, &answer) && answer.Kind == "no-route" {
-		detail := "the server is too old to take records from a store that sends: upgrade it"
+		detail := "the server is too old for store-and-forward: upgrade it"
 		return &AnswerError{Status: answer.Status, Kind: "invalid", Detail: detail, err: aof.ErrInvalid}
 	}
 	return err
@@ -180,7 +180,7 @@ var again = &failure{}
 
 // wentBack ends a round whose server has begun another life. Servers that take turns behind one address cause a pause.
 func (s *sender) wentBack() *failure {
-	err := fmt.Errorf("%w: the server is not the one that answered before", aof.ErrMismatch)
+	err := fmt.Errorf("%w: the server is not the one that responded before", aof.ErrMismatch)
 	return &failure{err: err, passes: true, reached: true, began: s.c.link.state.Load()}
 }
 
@@ -236,7 +236,7 @@ func (s *sender) run(ctx context.Context) error {
 
 var (
 	errItself  = fmt.Errorf("%w: the server has this very store, or a copy of it", aof.ErrInvalid)
-	errStopped = fmt.Errorf("%w: somebody has stopped the sending to this server", aof.ErrNotFound)
+	errStopped = fmt.Errorf("%w: sending to this server was stopped", aof.ErrNotFound)
 )
 
 // isFinal reports whether an error ends a call that would go on for ever.
@@ -297,7 +297,7 @@ func (c *Client) post(ctx context.Context, path, typ string, body ...[]byte) (*s
 			c.pace.answered(size, time.Since(began))
 			return &a, nil
 		case late:
-			err := unreachable(fmt.Errorf("it has said nothing for %s", wait))
+			err := unreachable(fmt.Errorf("it has not responded for %s", wait))
 			hasty := ctx.Err() == nil && c.pace.late(size)
 			return nil, &failure{err: err, passes: true, hasty: hasty, began: c.link.state.Load()}
 		case !f.reached || !f.passes || rest.n == unhurried || rest.wait(ctx, f.after, nil) != nil:

@@ -194,7 +194,7 @@ func (s *sender) askAbout(ctx context.Context, all []listed) (left []listed, _ *
 	case !s.heard(a):
 		return nil, s.wentBack()
 	case len(a.Streams) == 0 || len(a.Streams) > len(q.Streams):
-		return nil, s.here(errors.New("aof: the server's answer is not about the streams of the question"))
+		return nil, s.here(errors.New("aof: the server's response does not match the streams of the request"))
 	}
 	left = all[len(a.Streams):]
 	for i := range a.Streams {
@@ -244,11 +244,11 @@ func (s *sender) resolve(ctx context.Context, l listed, k *sent.Known) error {
 		st.refused = fmt.Errorf("%w, so they would arrive a second time. Restore the server from a backup. "+
 			"To send them again anyway, run `aof send --stop URL` first, or use another prefix", sent.ErrCursorLost)
 	case st.fork && len(k.Branches) >= sent.MostBranches:
-		st.refused = fmt.Errorf("%w: the server has %d histories of it, from copies of this store, and takes no more; "+
-			"give each copy a prefix of its own", aof.ErrInvalid, len(k.Branches))
+		st.refused = fmt.Errorf("%w: the server has %d histories of it, from copies of this store, and accepts no more; "+
+			"give each copy its own prefix", aof.ErrInvalid, len(k.Branches))
 	case st.fork && !k.Creates:
 		detail := fmt.Sprintf("the server has other records after record %d, from another copy of this store; "+
-			"a stream of their own needs the right \"create\" for stream %q", common.Seq, s.o.Prefix+st.name)
+			"a separate stream for these needs the permission \"create\" for stream %q", common.Seq, s.o.Prefix+st.name)
 		st.refused = &AnswerError{Status: http.StatusForbidden, Kind: "forbidden", Detail: detail}
 	}
 	if st.refused != nil && len(k.Branches) == 0 {

@@ -217,7 +217,7 @@ func (n *notes) write(p *SendProgress) error {
 	}
 	note, text := aof.SendNote{Err: p.Err, Stopped: stoppedText(p, n.stopped)}, ""
 	if answer, is := errors.AsType[*AnswerError](p.Err); is && answer.Kind != "" { // or "full" would seem to be this store
-		note.Err = fmt.Errorf("the server says: %s", answer.Detail)
+		note.Err = fmt.Errorf("the server reports: %s", answer.Detail)
 	}
 	if p.Err != nil {
 		text = note.Err.Error()

@@ -89,7 +89,7 @@ func (s *sender) round(ctx context.Context) *failure {
 	return f
 }
 
-var errCircle = fmt.Errorf("%w: it has records that came from this server, and they would go round in a circle",
+var errCircle = fmt.Errorf("%w: it has records that came from this server, and sending them would create a loop",
 	aof.ErrInvalid)
 
 // doubt makes the next round ask about the streams of a load.
@@ -203,7 +203,8 @@ func (r *round) unread(ctx context.Context, err error) error {
 		if st := r.byName[damage.Stream]; sent.IsLost(r.src, damage) {
 			r.lacking[st] = damage.Last
 		} else {
-			r.stop(ctx, st, max(damage.First, st.loaded.Seq+1), fmt.Errorf("%w; if that lasts, mend or trim the records", err))
+			r.stop(ctx, st, max(damage.First, st.loaded.Seq+1), fmt.Errorf("%w; if that persists, "+
+				"repair or trim the records", err))
 		}
 	default:
 		return err
@@ -247,7 +248,7 @@ func (r *round) stops(ctx context.Context, unit []taken) bool {
 		}
 	}
 	if why == nil && int64(size) > r.server.MaxBatch {
-		why = fmt.Errorf("%w: the record or its commit has %d bytes, and the server takes at most %d at once",
+		why = fmt.Errorf("%w: the record or its commit has %d bytes, and the server accepts at most %d at once",
 			aof.ErrTooLarge, size, r.server.MaxBatch)
 	}
 	for i := 0; why != nil && i < len(unit); i++ {
@@ -292,7 +293,7 @@ func (r *round) land(ctx context.Context, o outcome) *failure {
 	}
 	for i, st := range l.streams {
 		if i >= len(o.a.Streams) || len(o.a.Streams[i].Branches) != 1 {
-			return r.here(errors.New("aof: the server's answer is not about the streams of the request"))
+			return r.here(errors.New("aof: the server's response does not match the streams of the request"))
 		}
 		if spans := l.Streams[i].Spans; len(spans) > 0 {
 			st.at = spans[len(spans)-1].Last
@@ -326,7 +327,7 @@ func (r *round) refusedLoad(ctx context.Context, l *shipment, f *failure) *failu
 	case errors.Is(f.err, aof.ErrTooLarge) && l.units == 1:
 		for i, st := range l.streams {
 			if spans := l.Streams[i].Spans; len(spans) > 0 {
-				r.stop(ctx, st, spans[0].First, fmt.Errorf("the server does not take the record or its commit: %w", f.err))
+				r.stop(ctx, st, spans[0].First, fmt.Errorf("the server does not accept the record or its commit: %w", f.err))
 			}
 		}
 		return again

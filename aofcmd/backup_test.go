@@ -31,7 +31,7 @@ func TestBackupCopiesAStore(t *testing.T) {
 		t.Errorf("into the same place: %+v", r)
 	}
 	r = c.run("backup", filepath.Join(c.dir, "backup"))
-	if r.code != exitUsage || !strings.Contains(r.stderr, "in the directory of the store") {
+	if r.code != exitUsage || !strings.Contains(r.stderr, "inside the store's directory") {
 		t.Errorf("into the store: %+v", r)
 	}
 	r = c.run("backup", "-", "--json")

@@ -173,7 +173,10 @@ func TestCatFileRefusesWhatItCannotRead(t *testing.T) {
 		texts []string
 		args  []string
 	}{
-		{exitUsage, []string{text + " is neither a pack, nor a hot file, nor the segments of a pack", "*.pack.zst"}, []string{"--file", text}},
+		{
+			exitUsage, []string{text + " is neither a pack, nor a journal file, nor the segments of a pack", "*.pack.zst"},
+			[]string{"--file", text},
+		},
 		{exitUsage, []string{"is neither"}, []string{"--file", empty}},
 		{exitUsage, []string{"is not a regular file"}, []string{"--file", c.dir}},
 		{exitUsage, []string{"is neither"}, []string{"--file", filepath.Join(c.dir, "journal/current")}},

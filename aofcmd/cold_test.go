@@ -240,7 +240,9 @@ func TestABucketThatIsNotWhatItWas(t *testing.T) {
 		c, _ := elsewhere(t)
 		none := t.TempDir()
 		appendOne(c, fileURL(none))
-		c.fails(exitUnavailable, []string{"packs of this store were uploaded, but the bucket has no head", "check its name and prefix"}, "upload", "--cold", fileURL(none))
+		c.fails(exitUnavailable,
+			[]string{"packs of this store were uploaded, but the bucket has no manifest", "check its name and prefix"},
+			"upload", "--cold", fileURL(none))
 		if left := objects(t, none); len(left) > 0 {
 			t.Errorf("something was put there: %v", left)
 		}
@@ -250,7 +252,8 @@ func TestABucketThatIsNotWhatItWas(t *testing.T) {
 		before := objects(t, theirs)
 		c := newCLI(t)
 		c.okPipe("one\n", "append", "s")
-		c.fails(exitUnavailable, []string{"the bucket belongs to another store", "give each store a bucket or prefix of its own"}, "upload", "--cold", fileURL(theirs))
+		c.fails(exitUnavailable, []string{"the bucket belongs to another store", "give each store its own bucket or prefix"},
+			"upload", "--cold", fileURL(theirs))
 		if got := objects(t, theirs); fmt.Sprint(got) != fmt.Sprint(before) {
 			t.Error("it was changed")
 		}

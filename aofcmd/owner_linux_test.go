@@ -228,10 +228,13 @@ func TestFilesOfOthersAreNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"append", "orders"}, {"ls"}, {"cat", "orders"}, {"cat", "orders", "--read-only"}} {
-		c.wantFailure(c.as(service, "", args...), exitUnavailable, "permission denied: "+journal+" belongs to root, and 1234 runs this", "`sudo chown -R 1234 "+c.dir+"`")
+		c.wantFailure(c.as(service, "", args...), exitUnavailable,
+			"permission denied: "+journal+" belongs to root, but this program runs as 1234",
+			"`sudo chown -R 1234 "+c.dir+"`")
 	}
 	for _, args := range [][]string{{"ls"}, {"append", "orders"}} {
-		c.wantFailure(c.as(service+1, "", args...), exitUnavailable, c.dir+" belongs to 1234, and 1235 runs this", "`sudo -u '#1234' ...`")
+		c.wantFailure(c.as(service+1, "", args...), exitUnavailable,
+			c.dir+" belongs to 1234, but this program runs as 1235", "`sudo -u '#1234' ...`")
 	}
 	if err := os.Chown(c.dir, 0, 0); err != nil {
 		t.Fatal(err)
@@ -291,7 +294,7 @@ func TestAGroupReadsAStore(t *testing.T) {
 	}
 }
 
-// Free bytes are no help where a disk has as many files as it can have.
+// Free bytes are no help where a disk has run out of inodes.
 func TestADiskWithoutInodesIsNotToldToHaveTooFewBytes(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)

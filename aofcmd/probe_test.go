@@ -45,7 +45,8 @@ func TestAProbeThatFindsNoBucket(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
 	c.fails(exitUnavailable, []string{"the bucket cannot be opened"}, "probe", fileURL(c.file("bucket", "no directory")))
-	c.fails(exitUsage, []string{`"s4" is no kind of URL`, "file:///directory or s3://bucket/prefix"}, "probe", "s4://b")
+	c.fails(exitUsage, []string{`"s4" is not a known URL scheme`, "file:///directory or s3://bucket/prefix"},
+		"probe", "s4://b")
 	c.fails(exitUsage, []string{`unknown setting "regoin": did you mean "region"?`}, "probe", "s3://b?regoin=x")
 	c.fails(exitUsage, []string{"wants URL"}, "probe")
 	c.wantFailure(c.withKeys("probe", "s3://bucket/p?endpoint=http://127.0.0.1:1"), exitUnavailable, "the bucket gives no answer", "look at the host, the port, and http or https in the URL")

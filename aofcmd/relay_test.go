@@ -174,7 +174,7 @@ func TestARunningProgramTakesANewBucket(t *testing.T) {
 	s.stop()
 	c.serve("--cold", next, "--upload-every", "none")
 	c.okPipe("b", "append", "orders")
-	c.fails(exitUnavailable, []string{"has no head", "`aof upload --adopt`"}, "upload")
+	c.fails(exitUnavailable, []string{"has no manifest", "`aof upload --adopt`"}, "upload")
 	c.fails(exitUsage, []string{"a running program keeps its bucket", "`aof upload --adopt`"}, "upload", "--new-bucket")
 	c.ok("upload", "--adopt")
 	restored := newCLI(t)

@@ -248,5 +248,5 @@ func TestSendSaysThatItIsTheServerWhichIsFullOrTooOld(t *testing.T) {
 	}))
 	defer full.Close()
 	s.fails(exitIO, []string{full.URL + " is full: no room", "trim nothing here"}, "send", full.URL, "--once")
-	s.wantText(s.ok("info"), "the server says: full")
+	s.wantText(s.ok("info"), "the server reports: full")
 }

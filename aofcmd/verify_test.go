@@ -195,7 +195,11 @@ func TestLosingTheFileThatKnowsTheStreamsIsSaid(t *testing.T) {
 	}
 	r := c.run("verify")
 	c.wantFailure(r, exitDamage, "2 ranges are damaged, and records may be hidden there", "`aof backup NEW_DIR` before")
-	for _, want := range []string{"\nthe store takes no appends: ", filepath.Base(path) + ": a hot file that was in use cannot be read: it is missing", "a stream that is not known, seq 3: "} {
+	for _, want := range []string{
+		"\nthe store takes no appends: ",
+		filepath.Base(path) + ": a journal file that was in use cannot be read: it is missing",
+		"a stream that is not known, seq 3: ",
+	} {
 		if !strings.Contains(r.stdout, want) {
 			t.Errorf("it does not say %q:\n%s", want, r.stdout)
 		}

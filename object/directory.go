@@ -340,7 +340,7 @@ func fill(ctx context.Context, f fsys.File, key string, body Body) error {
 		}
 		p := buf[:min(int64(len(buf)), body.Size-off)]
 		if n, err := body.Data.ReadAt(p, off); n < len(p) {
-			return fmt.Errorf("read what is to be put: %w", err)
+			return fmt.Errorf("read the data to upload: %w", err)
 		}
 		if _, err := f.WriteAt(p, off); err != nil {
 			return err

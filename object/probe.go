@@ -232,7 +232,8 @@ func (p *prober) read() (string, error) {
 		return "", err
 	}
 	if !bytes.Equal(got, p.body) || !bytes.Equal(part, p.body[2:7]) {
-		return "the object that was read is not the one that was put: something between this machine and the store changes or caches answers", nil
+		return "the object that was read differs from the one that was written: " +
+			"something between this machine and the store changes or caches responses", nil
 	}
 	p.sums, p.old.body, p.old.read = info.HasChecksum, got, info.Version
 	info, err = p.store.Head(p.ctx, p.key) // a cache keeps this answer too
@@ -254,8 +255,8 @@ func (p *prober) fresh() (string, error) {
 	if p.found.Stale = info.Version == p.old.version || bytes.HasPrefix(p.old.body, got); !p.found.Stale {
 		return "", err
 	}
-	return "the old object was shown after it had been replaced: switch off the cache of the proxy, or use a " +
-		"server with consistent reads; a log uploads nothing to this one, as it would miss a takeover", nil
+	return "the old object was shown after it had been replaced: switch off the cache of the proxy, " +
+		"or use a server with consistent reads; aof uploads nothing to this one, because it would miss a failover", nil
 }
 
 func (p *prober) ifAbsent() (string, error) {
@@ -266,8 +267,8 @@ func (p *prober) ifAbsent() (string, error) {
 	case errors.Is(err, ErrExists):
 		return "", nil
 	}
-	return "the store replaced an object that it was told not to replace: use a server that honours If-None-Match; a log uploads nothing to " +
-		"this one, because two stores could delete each other's objects", err
+	return "the store replaced an object that it was told not to replace: use a server that honours If-None-Match; " +
+		"aof uploads nothing to this one, because two stores could delete each other's objects", err
 }
 
 func (p *prober) ifMatch() (string, error) {
@@ -283,8 +284,8 @@ func (p *prober) ifMatch() (string, error) {
 			err = p.changedBefore(current)
 		}
 		if err != nil {
-			return "the store does not replace an object although it was told the version that the store itself reports: use a server that " +
-				"honours If-Match; a log uploads nothing to this one, because it could not replace what it has written", err
+			return "the store refused to replace an object although the request named its current version: use a server that " +
+				"honours If-Match; aof uploads nothing to this one, because it could not replace what it has written", err
 		}
 	}
 	err := p.put(Bytes(text()), PutOptions{IfMatch: former})
@@ -294,8 +295,8 @@ func (p *prober) ifMatch() (string, error) {
 	case errors.Is(err, ErrChanged):
 		return "", nil
 	}
-	return "the store replaced a version that it was not told to replace: use a server that honours If-Match; a log uploads nothing to " +
-		"this one, because two stores could delete each other's objects", err
+	return "the store replaced a version that it was not told to replace: use a server that honours If-Match; " +
+		"aof uploads nothing to this one, because two stores could delete each other's objects", err
 }
 
 // changedBefore tells a put that was done, and sent again because its answer was lost, from one that is refused although
@@ -303,7 +304,7 @@ func (p *prober) ifMatch() (string, error) {
 func (p *prober) changedBefore(former string) error {
 	info, err := p.store.Head(p.ctx, p.key)
 	if err == nil && (info.Version == former || info.Version == p.old.version) {
-		return &Error{Op: "put", Key: p.key, Kind: ErrChanged, Err: errors.New("it is the version that the store tells of")}
+		return &Error{Op: "put", Key: p.key, Kind: ErrChanged, Err: errors.New("it is the version that the store reports")}
 	}
 	p.version = info.Version
 	return err
@@ -343,7 +344,7 @@ var advice = map[string]string{
 	"NoSuchBucket":                       "there is no such bucket: create it, or correct its name or the endpoint",
 	"InvalidAccessKeyId":                 "the server does not know this access key: check the credentials, and that they are for this server",
 	"XAdminUserNotFound":                 "the server does not know this access key: check the credentials, and that they are for this server",
-	"SignatureDoesNotMatch":              "the secret key is not the one of this access key, or something on the way changes requests",
+	"SignatureDoesNotMatch":              "the secret key does not match this access key, or a proxy changes requests",
 	"ExpiredToken":                       "the credentials have expired: " + renew,
 	"InvalidToken":                       "the session token is not valid: " + renew,
 	"RequestTimeTooSkewed":               "the clocks of this machine and of the server differ by more than the server allows: correct this one",
@@ -372,10 +373,12 @@ var advice = map[string]string{
 }
 
 const (
-	renew    = "renew them. Those in the shared files are read again by themselves, and those in the environment need a restart"
-	noRoom   = "the bucket has no room: raise its quota, or free space on the disk behind it"
-	tooLarge = "the server, or a proxy in front of it, takes only small objects: lift its limit on the size of requests, which is client_max_body_size in nginx"
-	unfit    = "the server does not offer something that a log needs: use another service, or a newer version of this server"
+	renew = "renew them. Those in the shared files are reloaded automatically, " +
+		"and those in the environment need a restart"
+	noRoom   = "the bucket is full: raise its quota, or free space on the disk behind it"
+	tooLarge = "the server, or a proxy in front of it, accepts only small objects: " +
+		"raise its limit on the size of requests, which is client_max_body_size in nginx"
+	unfit    = "the server does not offer a feature that aof needs: use another service, or a newer version of this server"
 	archived = "the object is in an archive: restore it from there, and exempt the prefix of the store from the rule that archives objects"
 )
 
@@ -395,13 +398,14 @@ func Advice(err error) string {
 	var disk interface{ Advice() string } // of a directory: it knows no credentials
 	switch {
 	case errors.Is(err, syscall.EROFS):
-		return "this program may only read the directory: look whether its disk is mounted read-only. A service of systemd also needs its unit to name the directory in ReadWritePaths"
+		return "this program may only read the directory: check whether its disk is mounted read-only. A systemd service " +
+			"also needs its unit to name the directory in ReadWritePaths"
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return noRoom
 	case errors.As(err, &disk) && disk.Advice() != "":
 		return disk.Advice()
 	case errors.Is(err, fs.ErrPermission):
-		return "the user of this program may not write to the directory: look at its owner and its mode"
+		return "the user of this program may not write to the directory: check its owner and its mode"
 	case errors.Is(err, ErrArchived):
 		return archived
 	case strings.HasPrefix(e.Code, "KMS."):
@@ -419,9 +423,9 @@ func Advice(err error) string {
 	case errors.Is(err, ErrChecksum):
 		return "bytes change in transit: check what is between this machine and the store"
 	case errors.Is(err, ErrInvalidKey):
-		return "the store does not take this key: choose another prefix"
+		return "the store does not accept this key: choose another prefix"
 	case errors.Is(err, ErrNotFound):
-		return "an uploaded object is missing: the server, or something in front of it, answers from an older state"
+		return "an uploaded object is missing: the server, or something in front of it, returns stale responses"
 	}
 	return ""
 }

@@ -32,11 +32,11 @@ func (p Probe) Limitations() (found []string) {
 		{p.CachesAbsent, "a new object was still reported as absent, so a failover or restore can miss the " +
 			"newest records: turn off the caching of 404 responses in front of the bucket"},
 		{p.ListFails, "listing fails, so a restore, failover or forget can fail: is s3:ListBucket allowed?"},
-		{p.ListLags, "listings lag behind puts, so a new follower or object can be noticed late"},
-		{p.MatchesAbsent, "a put with If-Match creates an absent object, so an emptied bucket can be noticed " +
-			"late: upgrade the server (MinIO: to a release after September 2025)"},
-		{p.NeedsConditions, "puts without a condition are refused, so an object that was deleted cannot be " +
-			"uploaded again until its delete marker is removed"},
+		{p.ListLags, "listings lag behind uploads, so a new follower or object can be noticed late"},
+		{p.MatchesAbsent, "a PUT with If-Match creates an absent object, so an emptied bucket can be noticed late: " +
+			"upgrade the server (MinIO: to a release after September 2025)"},
+		{p.NeedsConditions, "unconditional PUTs are refused, " +
+			"so an object that was deleted cannot be uploaded again until its delete marker is removed"},
 		{p.RefusesEmpty, "empty objects are refused, so forget can fail: upgrade the server"},
 		{p.MarksCount, marksCount},
 	} {

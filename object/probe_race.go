@@ -79,8 +79,9 @@ func (p *prober) raceOnce(opts PutOptions) []raced {
 
 // twoWon says what is wrong with a store in which several succeeded under one condition.
 func twoWon(n int, condition string) string {
-	return fmt.Sprintf("%d of %d puts succeeded that were sent at once and all said %s: use a server, or a version of this one, that checks "+
-		"the condition and writes in one step; a log uploads nothing to this one, because two stores could take it for theirs", n, racers, condition)
+	return fmt.Sprintf("%d of %d concurrent PUTs succeeded although all specified %s: use a server, or a version of "+
+		"this one, that checks the condition and writes in one step; aof uploads nothing to this one, "+
+		"because two stores could both claim it", n, racers, condition)
 }
 
 // heldBack is a body whose end is read only when the others have been read as far.

@@ -65,7 +65,8 @@ func TestProbe(t *testing.T) {
 			"conditions are met before the body has come",
 			objecttest.Server{ChecksEarly: true},
 			nil,
-			without("if absent", "4 of 4 puts succeeded that were sent at once", func(p *object.Probe) { p.IfAbsent, p.IfMatch = false, false }),
+			without("if absent", "4 of 4 concurrent PUTs succeeded",
+				func(p *object.Probe) { p.IfAbsent, p.IfMatch = false, false }),
 		},
 		{
 			"checksums are believed",
@@ -101,7 +102,7 @@ func TestProbe(t *testing.T) {
 			"what was put is not there",
 			objecttest.Server{},
 			lies(objecttest.Get),
-			without("read", "older state", func(p *object.Probe) { p.Read, p.Checksum = false, false }),
+			without("read", "stale responses", func(p *object.Probe) { p.Read, p.Checksum = false, false }),
 		},
 		{"a deleted object keeps its key", objecttest.Server{MarksCount: true}, nil, marked},
 		{"bytes change", objecttest.Server{}, flips, without("read", "in transit", func(p *object.Probe) { p.Read, p.Checksum = false, false })},

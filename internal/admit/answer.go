@@ -25,10 +25,10 @@ func (e *BlockError) Error() string { return "journal: " + blocks[e.Block] }
 // blocks are the texts of the reasons. They may stand in a log, as the reason why nothing is uploaded for now.
 var blocks = [...]string{
 	0:         "nothing is waited for",
-	Rollover:  "the next hot file is not ready yet",
-	Flush:     "waits until what was accepted is on the disk",
-	Admission: "waits for room for another hot file",
-	Lapsed:    "the lease has run out",
+	Rollover:  "the next journal file is not ready yet",
+	Flush:     "waiting for accepted records to reach the disk",
+	Admission: "waiting for space for another journal file",
+	Lapsed:    "the lease has expired",
 }
 
 // StaleError refuses a call because the last attempt to prepare a file failed. That failure may be out of date, so

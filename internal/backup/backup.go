@@ -86,7 +86,7 @@ type Report struct {
 }
 
 // errGone says that a file has gone that was to be copied.
-var errGone = errors.New("backup: a file was given up while it was copied")
+var errGone = errors.New("backup: a file was removed while it was copied")
 
 // Take copies the store as it is now. Where files go meanwhile, report is nil and there is no error: then it is called again, with
 // another view if the source is one.

@@ -31,7 +31,7 @@ func NewDir(fsy fsys.FS) (*Dir, error) {
 func (d *Dir) Room(bytes int64) error {
 	u, err := d.fs.Usage()
 	if err == nil && u.Free < bytes {
-		return fmt.Errorf("%w: the copy takes %d bytes more, and %d are free", fsys.ErrNoSpace, bytes, u.Free)
+		return fmt.Errorf("%w: the copy needs %d more bytes, and %d are free", fsys.ErrNoSpace, bytes, u.Free)
 	}
 	return err
 }

@@ -66,7 +66,9 @@ func Superseded(s *aof.Stats) error {
 	return nil
 }
 
-func lacksManifest(err error) bool { return strings.Contains(err.Error(), "the bucket has no head") }
+func lacksManifest(err error) bool {
+	return strings.Contains(err.Error(), "the bucket has no manifest")
+}
 
 // UncheckedFile is in the directory of a store that a server created while its bucket did not answer.
 const UncheckedFile = "unchecked.txt"
@@ -115,7 +117,10 @@ func isGone(err error) bool {
 }
 
 // steps is what an error says of the way to its cause.
-var steps = regexp.MustCompile(`^(read the head of the bucket|probe the bucket|(upload|erase) pack \d+|list the packs in the bucket|(packs|probe)/.*|the bucket cannot be used for now|object (get|put|head|list|delete) .*|unavailable for now|no such object|the bucket has no head|it has not answered since .*)$`)
+var steps = regexp.MustCompile(`^(read the bucket's manifest|probe the bucket|(upload|erase) pack \d+|` +
+	`list the packs in the bucket|(packs|probe)/.*|the bucket cannot be used for now|` +
+	`object (get|put|head|list|delete) .*|unavailable for now|no such object|the bucket has no manifest|` +
+	`it has not responded since .*)$`)
 
 // bucketReason is Reason for who is told that it is the bucket: the cause alone, or all if there is no other.
 func bucketReason(err error) string {

@@ -69,11 +69,11 @@ var situations = []struct {
 	},
 	{
 		"the bucket is full", withBucket(aof.Stats{UploadErr: answered("put", "QuotaExceeded", object.ErrUnavailable, nil)}),
-		"Uploads have stopped: the bucket rejects writes.", "The bucket has no room: raise its quota, or free space on the disk behind it. Uploads resume automatically.",
+		"Uploads have stopped: the bucket rejects writes.", "The bucket is full: raise its quota, or free space on the disk behind it. Uploads resume automatically.",
 	},
 	{
 		"the disk of the bucket is full", withBucket(aof.Stats{UploadErr: answered("put", "", object.ErrUnavailable, syscall.ENOSPC)}),
-		"Uploads have stopped: the bucket rejects writes.", "The bucket has no room",
+		"Uploads have stopped: the bucket rejects writes.", "The bucket is full",
 	},
 	{
 		"a proxy takes 1 MB", withBucket(aof.Stats{UploadErr: answered("put", object.CodeTooLarge, object.ErrDenied, nil)}),
@@ -81,7 +81,7 @@ var situations = []struct {
 	},
 	{
 		"the credentials have expired", withBucket(aof.Stats{UploadErr: answered("get", "ExpiredToken", object.ErrDenied, nil)}),
-		"Uploads have stopped: the bucket is unavailable.", "Those in the shared files are read again by themselves, and those in the environment need a restart",
+		"Uploads have stopped: the bucket is unavailable.", "Those in the shared files are reloaded automatically, and those in the environment need a restart",
 	},
 	{
 		"the bucket cannot be read", withBucket(aof.Stats{ReadErr: answered("get", "AccessDenied", object.ErrDenied, nil)}),
@@ -167,7 +167,7 @@ var situations = []struct {
 	},
 	{
 		"the server started on an empty mount point",
-		withBucket(aof.Stats{UploadErr: errors.Join(aof.ErrFenced, errors.New("the bucket has no head"))}),
+		withBucket(aof.Stats{UploadErr: errors.Join(aof.ErrFenced, errors.New("the bucket has no manifest"))}),
 		"Uploads have stopped: the bucket is unavailable.", "check first that its disk is mounted",
 	},
 	{

@@ -172,10 +172,10 @@ func (s *State) stuck() *wire.Finding {
 
 // stuckCauses are the problems of a follower that a probe does not show. The leader knows them only as text.
 var stuckCauses = []struct{ says, do string }{
-	{"no room for the store", "Free disk space on that machine."},
+	{"no space for the store", "Free disk space on that machine."},
 	{"WarmBudget", "Give that machine the leader's `warm_budget`, and restart it."},
 	{"its owner has no lease", "Restart the other server with `--lease`. If it is gone, run `aof promote` here."},
-	{"starts no second one", "Mount the bucket's disk, or correct its URL."},
+	{"does not start a new log", "Mount the bucket's disk, or correct its URL."},
 }
 
 func (s *State) sameName() *wire.Finding {

@@ -58,8 +58,8 @@ func TestFindingsOfAPair(t *testing.T) {
 			kind: "lapsed", says: "disk hangs",
 		},
 		"no leader and no room": {
-			turn: aof.Turn{Problem: errors.New("the disk has no room for the store")}, kind: "follower-stuck",
-			says: "No leader is known.the disk has no room for the storeFree disk space",
+			turn: aof.Turn{Problem: errors.New("the disk has no space for the store")}, kind: "follower-stuck",
+			says: "No leader is known.the disk has no space for the storeFree disk space",
 		},
 		"an old takeover": {turn: took(time.Hour)},
 		"behind":          {turn: leads(good), oldest: 40 * time.Second, kind: "behind", says: "roll back 7 records"},

@@ -32,5 +32,8 @@ func parts(text string) (all []string) {
 
 var (
 	packages = []string{"aof", "journal", "segment", "catalog", "coordinator", "fsys", "cold", "lone", "seekable"}
-	kinds    = []string{"the bucket is not available", "the bucket cannot be used for now", "no room for another hot file", "prepare a hot file"}
+	kinds    = []string{
+		"the bucket is not available", "the bucket cannot be used for now",
+		"no space for another journal file", "prepare a journal file",
+	}
 )

@@ -37,7 +37,7 @@ func (kp *keeper) heldBack() error {
 	if bytes < kp.mostUncut() {
 		return nil
 	}
-	err := fmt.Errorf("%d MiB in hot files wait to be compressed into packs, and no more may", bytes>>20)
+	err := fmt.Errorf("%d MiB of journal files are waiting to be compressed into packs, which is the limit", bytes>>20)
 	if why := kp.LastError(Cut); why != nil {
 		err = fmt.Errorf("%w: %w", err, why)
 	}

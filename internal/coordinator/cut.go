@@ -64,7 +64,7 @@ func (ct *cutter) cut(file uint64) error {
 			err = ct.admitForgetting(size)
 		}
 		if err != nil {
-			return fmt.Errorf("cut %s: %w", f.Name(), err)
+			return fmt.Errorf("compress %s: %w", f.Name(), err)
 		}
 	}
 	k := packer{c: ct, file: f, pack: pack}
@@ -76,13 +76,14 @@ func (ct *cutter) cut(file uint64) error {
 		ct.cutShort = file
 	}
 	if ct.noteUncut(file, k.unread); err != nil {
-		return ct.uncut(file, fmt.Errorf("cut %s: %w", f.Name(), err))
+		return ct.uncut(file, fmt.Errorf("compress %s: %w", f.Name(), err))
 	}
 	err = ct.decide(byCutter, func(cat *catalog.Catalog) (catalog.Decision, error) {
 		return catalog.Packed{Pack: pack, File: file, Size: w.Size, Checksum: w.Checksum, Hash: w.Hash, Segments: k.segments, Places: k.places, Missing: catalog.Joined(k.missing)}, nil
 	})
 	if err != nil {
-		return ct.uncut(file, fmt.Errorf("decide that %s lies in pack %d: %w", f.Name(), pack, errors.Join(err, ct.unwrite(pack))))
+		return ct.uncut(file, fmt.Errorf("record that %s is in pack %d: %w",
+			f.Name(), pack, errors.Join(err, ct.unwrite(pack))))
 	}
 	ct.stopWatch(f.End())
 	if ct.lookedAt(f, len(k.missing) > 0 || k.found != nil); len(k.missing) > 0 || k.found != nil {

@@ -334,10 +334,11 @@ func (f *Forgetting) Step() (h Holders, err error) {
 			if s, there := cat.File(id); there {
 				h.Files = append(h.Files, journal.FileName(id))
 				if u := c.mu.uncut[id]; s.LiveRuns > 0 && (u.why != 0 || c.cfg.HotOnly) {
-					err = cmp.Or(err, fmt.Errorf("hot file %d holds other records that lie in no pack: %w", id, orHotOnly(u.err)))
+					err = cmp.Or(err, fmt.Errorf("journal file %d holds other records that are not in a pack: %w",
+						id, orHotOnly(u.err)))
 				}
 				if c.mover.Bucket == nil && s.LiveRuns > 0 && s.Pack != 0 && cat.Location(s.Pack).Evicted {
-					err = cmp.Or(err, fmt.Errorf("hot file %d holds other records: %w", id, ErrOriginals))
+					err = cmp.Or(err, fmt.Errorf("journal file %d holds other records: %w", id, ErrOriginals))
 				}
 			}
 		}
@@ -410,7 +411,7 @@ func (c *Coordinator) Moved() *mark.Mark {
 }
 
 // ErrHotOnly means that records stay because their hot file holds live records too, and nothing is cut.
-var ErrHotOnly = errors.New("nothing is cut, because of HotOnly")
+var ErrHotOnly = errors.New("no packs are written, because of HotOnly")
 
 // ErrOriginals means that records stay in a backup's hot file, because it has the only local copy of other records.
 var ErrOriginals = errors.New("their pack is only in the bucket of the original")

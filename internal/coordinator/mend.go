@@ -218,7 +218,7 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 	}
 	if r := ct.cfg.WarmRoom; r != nil {
 		if err := r.Admit(size, ct.spare(size)); err != nil {
-			return fmt.Errorf("cut %s again: %w", name, err)
+			return fmt.Errorf("compress %s again: %w", name, err)
 		}
 	}
 	return ct.remake(&k, runs, &p, last, name, gone)
@@ -297,7 +297,7 @@ func (ct *cutter) remake(k *packer, runs []catalog.Run, p *catalog.PackState, la
 		return ct.unwrite(k.pack)
 	}
 	if err != nil {
-		err = fmt.Errorf("cut %s again: %w", name, errors.Join(err, ct.unwrite(k.pack)))
+		err = fmt.Errorf("compress %s again: %w", name, errors.Join(err, ct.unwrite(k.pack)))
 		if k.file == nil && errors.Is(err, fsys.ErrNoSpace) {
 			return err // an overtaken cut is tried again at once, and this one would be for as long as the disk is full
 		}
@@ -310,7 +310,8 @@ func (ct *cutter) remake(k *packer, runs []catalog.Run, p *catalog.PackState, la
 		return catalog.Merged{Pack: k.pack, From: []uint64{was}, Size: w.Size, Checksum: w.Checksum, Hash: w.Hash, Segments: k.segments, Places: k.places, Missing: catalog.Joined(k.missing)}, nil
 	})
 	if err != nil {
-		return ct.uncut(p.File, fmt.Errorf("decide that pack %d takes the place of pack %d: %w", k.pack, was, errors.Join(err, ct.unwrite(k.pack))))
+		return ct.uncut(p.File, fmt.Errorf("record that pack %d replaces pack %d: %w",
+			k.pack, was, errors.Join(err, ct.unwrite(k.pack))))
 	}
 	ct.event(Event{Action: Action{Kind: Cut, File: p.File, Pack: k.pack}, Mended: len(k.missing) == 0, Detail: fmt.Sprintf(
 		"pack %d has records that pack %d lacked", k.pack, was)})
@@ -359,7 +360,7 @@ func (ct *cutter) checkBadSector(p *catalog.PackState, lacks []catalog.Range) er
 	if !file.HasBadSector() {
 		return nil
 	}
-	return fmt.Errorf("%w%s, and nothing else has its records: it stays as it is", packs.ErrDamaged, fsys.BadSector)
+	return fmt.Errorf("%w%s, and its records have no other copy: it is left unchanged", packs.ErrDamaged, fsys.BadSector)
 }
 
 // copiesOf returns the copies of a pack, the nearest first. Each gives the segment of a stream as a file.

@@ -217,7 +217,7 @@ func (mg *merger) become(m *merge.Joiner, g group, w warm.Written, err error) er
 		if !errors.Is(err, errStopped) && !isBlocked(err) {
 			mg.putOff()
 		}
-		return fmt.Errorf("decide that pack %d takes the place of packs %v: %w", m.Pack, g.packs, errors.Join(err, mg.unmake(m, g)))
+		return fmt.Errorf("record that pack %d replaces packs %v: %w", m.Pack, g.packs, errors.Join(err, mg.unmake(m, g)))
 	}
 	// Packs are no longer in the order of their records, and a restore must have no gaps.
 	if mg.merging.without {
@@ -382,9 +382,9 @@ func (mg *merger) overtakes(g group) (err error) {
 		}
 		switch {
 		case mg.isOvertaken(cat, g):
-			err = fmt.Errorf("%w: a pack has gone, or somebody wants it on the disk", errOvertaken)
+			err = fmt.Errorf("%w: a pack has gone, or is needed on the disk", errOvertaken)
 		case starved:
-			err = fmt.Errorf("%w: a hot file is to be cut first: %w", errOvertaken, cut)
+			err = fmt.Errorf("%w: a journal file must be compressed first: %w", errOvertaken, cut)
 		}
 	})
 	return err

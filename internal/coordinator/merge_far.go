@@ -67,7 +67,7 @@ func (mg *merger) mergeFar(m *merge.Joiner, g group) error {
 			mg.missRipe(g)
 			mg.putOff()
 		}
-		return fmt.Errorf("decide that packs %v are merged in the bucket: %w", g.packs, err)
+		return fmt.Errorf("record that packs %v are merged in the bucket: %w", g.packs, err)
 	}
 	mg.merging.far, mg.merging.next = f, group{}
 	mg.workers.Go(func() {

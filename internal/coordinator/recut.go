@@ -143,7 +143,7 @@ func (ct *cutter) cutAgain(pack uint64) error {
 	defer ct.mover.SetRecut(0)
 	if r := ct.cfg.WarmRoom; r != nil {
 		if err := r.Admit(p.Size, 0); err != nil {
-			return fmt.Errorf("cut %s again: %w", f.Name(), err)
+			return fmt.Errorf("compress %s again: %w", f.Name(), err)
 		}
 	}
 	k := packer{c: ct, file: f, pack: pack}
@@ -178,9 +178,11 @@ func (ct *cutter) cutAgain(pack uint64) error {
 		return fmt.Errorf("%w: %w", errOvertaken, err)
 	}
 	if err != nil {
-		return fmt.Errorf("pack %d is whole nowhere, and %s, which has its records, cannot be cut again: %w", pack, f.Name(), err)
+		return fmt.Errorf("pack %d has no intact copy, and %s, which has its records, cannot be compressed again: %w",
+			pack, f.Name(), err)
 	}
 	ct.mover.IsBack(pack)
-	ct.event(Event{Action: Action{Kind: Cut, File: f.ID, Pack: pack}, Detail: fmt.Sprintf("pack %d was whole nowhere, and was cut again from file %d", pack, f.ID)})
+	ct.event(Event{Action: Action{Kind: Cut, File: f.ID, Pack: pack}, Detail: fmt.Sprintf("pack %d had no intact copy, "+
+		"and was rebuilt from file %d", pack, f.ID)})
 	return ct.mover.RemoveIfGivenUp(pack)
 }

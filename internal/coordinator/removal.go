@@ -29,7 +29,7 @@ import (
 func (kp *keeper) recycle(file uint64) error {
 	kp.noteUncut(file, nil) // an earlier failure to cut the file no longer matters
 	if err := kp.giveUpMissing(file); err != nil {
-		return fmt.Errorf("decide that what is missing of file %d is given up: %w", file, err)
+		return fmt.Errorf("record that the missing records of file %d are lost: %w", file, err)
 	}
 	var last []catalog.Run
 	var streams []uint32
@@ -72,7 +72,7 @@ func (kp *keeper) recycle(file uint64) error {
 		})
 	}
 	if err != nil {
-		return fmt.Errorf("decide that file %d is recycled: %w", file, err)
+		return fmt.Errorf("record that file %d is recycled: %w", file, err)
 	}
 	kp.recycles(old)
 	return kp.cfg.Journal.Supply.Recycle(file, streams)
@@ -91,7 +91,7 @@ func (kp *keeper) evict(pack uint64) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("decide that pack %d is evicted: %w", pack, err)
+		return fmt.Errorf("record that pack %d is evicted: %w", pack, err)
 	}
 	if err := kp.cfg.Warm.Drop(pack); err != nil && !errors.Is(err, warm.ErrUnknown) {
 		return err
@@ -157,7 +157,7 @@ func (kp *keeper) decideDropped(dead []uint64) (dropped []uint64, err error) {
 			continue
 		}
 		if err != nil {
-			err = fmt.Errorf("decide that pack %d is dropped: %w", pack, err)
+			err = fmt.Errorf("record that pack %d is dropped: %w", pack, err)
 			break
 		}
 		last, dropped = t, append(dropped, pack)
@@ -166,7 +166,7 @@ func (kp *keeper) decideDropped(dead []uint64) (dropped []uint64, err error) {
 		return nil, err
 	}
 	if err := kp.cfg.Journal.WaitDone(last); err != nil {
-		return nil, fmt.Errorf("decide that packs %v are dropped: %w", dropped, err)
+		return nil, fmt.Errorf("record that packs %v are dropped: %w", dropped, err)
 	}
 	return dropped, nil // the others are tried again
 }

@@ -40,7 +40,7 @@ func (sl *sealer) seal() error {
 		return d, nil
 	})
 	if err != nil {
-		return fmt.Errorf("decide that file %d is sealed: %w", f.ID, err)
+		return fmt.Errorf("record that file %d is sealed: %w", f.ID, err)
 	}
 	sl.cfg.Journal.Sealer.SealDecided(s)
 	return nil

@@ -210,7 +210,7 @@ func (c *Coordinator) Uncut(upTo uint64) (waiting bool, left []error) {
 			case u.why == 0:
 				waiting = true
 			default:
-				left = append(left, fmt.Errorf("cut hot file %d: %w", f.File, u.err))
+				left = append(left, fmt.Errorf("compress journal file %d: %w", f.File, u.err))
 			}
 		}
 	})

@@ -28,7 +28,8 @@ func (e *DeniedError) Error() string {
 	if e.Owner == e.User {
 		return fmt.Sprintf("%v: %s has the mode %v", e.Err, e.Path, e.Mode)
 	}
-	return fmt.Sprintf("%v: %s belongs to %s, and %s runs this", e.Err, e.Path, account(e.Owner), account(e.User))
+	return fmt.Sprintf("%v: %s belongs to %s, but this program runs as %s",
+		e.Err, e.Path, account(e.Owner), account(e.User))
 }
 
 // Unwrap returns the system's error.
@@ -159,5 +160,5 @@ func (e *noInodesError) Unwrap() error { return e.err }
 
 // Advice says how to fix the error.
 func (e *noInodesError) Advice() string {
-	return "remove files that nobody needs from that disk: `df -i` shows how many it has and can have"
+	return "remove unneeded files from that disk: `df -i` shows its inode usage"
 }

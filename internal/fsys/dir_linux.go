@@ -92,7 +92,7 @@ func dataIn(f *os.File, size int64) (parts [][2]int64, err error) {
 func confirm(f *os.File) error {
 	err := withDescriptor(f, func(fd int) error { return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, 0, 1) })
 	if errors.Is(err, unix.EROFS) || errors.Is(err, unix.EIO) {
-		return fmt.Errorf("the file system takes no more changes: %w", err)
+		return fmt.Errorf("the file system no longer accepts changes: %w", err)
 	}
 	return nil
 }

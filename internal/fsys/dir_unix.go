@@ -58,7 +58,8 @@ func tryLock(f *os.File, exclusive bool) (held bool, err error) {
 		unlock(f)
 	}
 	if errors.Is(err, unix.ENOLCK) || errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.EOPNOTSUPP) {
-		err = fmt.Errorf("this file system offers no locks, as NFS without its lock daemon or Lustre without the option flock: %w", err)
+		err = fmt.Errorf("this file system does not support locks (such as NFS without its lock daemon, "+
+			"or Lustre without the flock option): %w", err)
 	}
 	return false, err
 }

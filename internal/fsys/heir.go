@@ -42,7 +42,7 @@ func (d *dirFS) findHeir(owned []string) heir {
 		case err == nil && refused == nil:
 			return heir{uid: uid, gid: gid, gets: true}
 		case i > 0:
-			err = fmt.Errorf("what root makes cannot be given away: %w", errors.Join(refused, err))
+			err = fmt.Errorf("cannot change the owner of files that root creates: %w", errors.Join(refused, err))
 			return heir{err: &DeniedError{Path: d.path("."), Owner: uid, Keeper: uid, Dir: d.path("."), Err: err}}
 		}
 		refused = err

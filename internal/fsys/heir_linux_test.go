@@ -261,7 +261,8 @@ func TestWhoIsDeniedLearnsWhoseItIs(t *testing.T) {
 				t.Errorf("got %v", err)
 				continue
 			}
-			if want := theirs + "/roots belongs to root, and 1234 runs this"; !strings.Contains(err.Error(), want) {
+			want := theirs + "/roots belongs to root, but this program runs as 1234"
+			if !strings.Contains(err.Error(), want) {
 				t.Errorf("%v, want %s", err, want)
 			}
 			if want := "`sudo chown -R 1234 " + theirs + "`"; !strings.Contains(denied.Advice(), want) {
@@ -272,7 +273,9 @@ func TestWhoIsDeniedLearnsWhoseItIs(t *testing.T) {
 	as(t, service+1, func() {
 		_, err := fsys.Dir(theirs, true)
 		var denied *fsys.DeniedError
-		if !errors.As(err, &denied) || !strings.Contains(err.Error(), "theirs belongs to 1234, and 1235 runs this") || !strings.Contains(denied.Advice(), "sudo -u '#1234'") {
+		if !errors.As(err, &denied) ||
+			!strings.Contains(err.Error(), "theirs belongs to 1234, but this program runs as 1235") ||
+			!strings.Contains(denied.Advice(), "sudo -u '#1234'") {
 			t.Errorf("somebody else: %v", err)
 		}
 	})

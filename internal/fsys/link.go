@@ -20,8 +20,8 @@ func (e *linkError) Unwrap() error { return e.err }
 
 // Advice says how to fix the error.
 func (e *linkError) Advice() string {
-	return "links inside a store are not followed if they lead out of it. To have that directory on another disk, put an empty one in the place of the link, " +
-		"and mount the other one there with `mount --bind`"
+	return "links inside a store are not followed if they lead out of it. To keep that directory on another disk, " +
+		"replace the link with an empty directory, and mount the other one there with `mount --bind`"
 }
 
 // escapes is the message of os.Root for a name that leads out of the root. There is no error value to compare with.

@@ -100,9 +100,9 @@ func (f *File) find() error {
 func (f *File) found() error {
 	if !slices.ContainsFunc(f.parts, func(p *part) bool { return p.nonce != 0 }) {
 		if f.packed != nil && len(f.packed.bad) == 0 {
-			return fmt.Errorf("what it holds is compressed, and not of a store: %w", ErrForeign)
+			return fmt.Errorf("it is compressed, but its contents are not from a store: %w", ErrForeign)
 		}
-		return fmt.Errorf("nothing in it can be made out: %w", segment.ErrDamaged)
+		return fmt.Errorf("nothing in it is recognisable: %w", segment.ErrDamaged)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ import (
 )
 
 // ErrForeign says that the bytes are none of the files that can be read alone.
-var ErrForeign = errors.New("lone: neither a pack, nor a hot file, nor segments")
+var ErrForeign = errors.New("lone: neither a pack, nor a journal file, nor segments")
 
 // Kind is what a file is.
 type Kind uint8

@@ -53,7 +53,7 @@ func (j *Journal) findRoomLocked(l *Lane, n int64, w *Waiter) error {
 		}
 		return nil
 	case n > BatchRoom(j.cfg.FileSize):
-		return fmt.Errorf("%w: a frame of %d bytes, where files have room for %d", ErrTooLarge, n, BatchRoom(j.cfg.FileSize))
+		return fmt.Errorf("%w: a frame of %d bytes, where files have space for %d", ErrTooLarge, n, BatchRoom(j.cfg.FileSize))
 	case !j.fileReadyLocked(l):
 		if l.isStream() {
 			j.mu.refusedBytes = n

@@ -120,11 +120,11 @@ var (
 	// ErrReadOnly says that the journal takes no more frames; it wraps why.
 	ErrReadOnly = errors.New("journal: read-only")
 	// ErrFull says that there is no room for another hot file, or that too much waits to be cut: see HeldError.
-	ErrFull = errors.New("journal: no room for another hot file")
+	ErrFull = errors.New("journal: no space for another journal file")
 	// ErrGone says that the lane's stream has been deleted.
 	ErrGone = read.ErrGone
 	// ErrTooLarge says that a frame can never fit into a hot file.
-	ErrTooLarge = errors.New("journal: batch too large for a hot file")
+	ErrTooLarge = errors.New("journal: batch too large for a journal file")
 	// ErrVersion says that a newer version of this package wrote the files.
 	ErrVersion = segment.ErrVersion
 )

@@ -97,7 +97,7 @@ func TestTheChainIsCheckedAgainstTheFiles(t *testing.T) {
 			if err := writeCurrent(m, &c); err != nil {
 				t.Fatal(err)
 			}
-		}, "says that the last life ended in " + fileName(4) + " at 4096, and it did not"},
+		}, "records that the last run ended in " + fileName(4) + " at 4096, but it did not"},
 		{"current is gone", func(_ *testing.T, m *memfs.Mem, _ *Journal) { m.DeleteFile(currentName) }, currentName + " is missing"},
 	}
 	for _, row := range rows {

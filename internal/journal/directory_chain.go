@@ -58,7 +58,8 @@ func (d *Directory) CheckChain() (c Chain, err error) {
 	if whole && cur.CleanFile != 0 {
 		c.Clean = true
 		if f := d.Hot(cur.CleanFile); f == nil || f.End() != cur.CleanEnd {
-			c.problem("%s says that the last life ended in %s at %d, and it did not", currentName, fileName(cur.CleanFile), cur.CleanEnd)
+			c.problem("%s records that the last run ended in %s at %d, but it did not",
+				currentName, fileName(cur.CleanFile), cur.CleanEnd)
 		}
 	}
 	return c, nil

@@ -250,7 +250,8 @@ func replaceCurrent(fsy fsys.FS, c *current) error {
 // They read current first, and current is written before any frame of this life.
 func (d *Directory) upgraded(older bool) {
 	if older && d.current.Lacks == 0 {
-		d.event(Event{Kind: Upgraded, Detail: "it goes on in format 3; earlier versions open neither this store nor its bucket any more"})
+		d.event(Event{Kind: Upgraded, Detail: "the store now uses format 3; " +
+			"earlier versions can no longer open it or its bucket"})
 	}
 }
 
@@ -264,7 +265,8 @@ func (d *Directory) needCommits() {
 	}
 	d.release()
 	if first {
-		d.event(Event{Kind: Upgraded, Detail: "it has its first commit; versions without commits no longer open it"})
+		d.event(Event{Kind: Upgraded, Detail: "the store has its first commit; " +
+			"versions without commits can no longer open it"})
 	}
 }
 

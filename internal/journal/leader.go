@@ -75,7 +75,7 @@ func (ld *leader) lead(own *round) {
 	}
 }
 
-var errBrokenOff = errors.New("a function that the program has given the store, such as OnEvent, panicked while records were written")
+var errBrokenOff = errors.New("a callback, such as OnEvent, panicked while records were being written")
 
 // breakOff runs when a function of the program has panicked in the leader, or ended its goroutine. The program may
 // recover, so no call may wait for ever: the journal becomes read-only, and the writer goroutine wakes all waiters. If
@@ -216,7 +216,7 @@ func (ld *leader) fileFor(begins, first bool, bytes int64) (*File, error) {
 	}
 	f, err := ld.takePrepared(begins && first, bytes)
 	if err != nil {
-		return nil, fmt.Errorf("no file to go on in: %w", err)
+		return nil, fmt.Errorf("no journal file to continue in: %w", err)
 	}
 	return f, nil
 }

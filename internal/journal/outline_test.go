@@ -133,7 +133,8 @@ func TestAnOutlineKnowsOfLostDecisions(t *testing.T) {
 	mem := w.close()
 	poke(t, mem, fileName(1), 0, nil)
 	old.RestoreFile(fileName(1), mem)
-	if w = open(t, old, life{}); w.found.ReadOnly == nil || !strings.Contains(w.found.ReadOnly.Error(), "decisions 4..4 are missing") {
+	if w = open(t, old, life{}); w.found.ReadOnly == nil ||
+		!strings.Contains(w.found.ReadOnly.Error(), "metadata changes 4..4 are missing") {
 		t.Errorf("found %+v", w.found)
 	}
 }

@@ -144,7 +144,7 @@ func (r *Recovery) nameTail() {
 	c.Files, c.CleanFile, c.CleanEnd = []named{{tail.ID, tail.Nonce}}, 0, 0
 	err := rewriteCurrent(r.j.cfg.FS, &c)
 	if r.j.Directory.current = c; err != nil {
-		r.readOnly("nothing would miss the newest hot file: " + err.Error())
+		r.readOnly("the loss of the newest journal file would go unnoticed: " + err.Error())
 	}
 }
 
@@ -181,7 +181,7 @@ func (r *Recovery) read() error {
 		return err
 	}
 	if cur == nil && (len(r.list.files) > 0 || r.start.Seq > 0) {
-		return fmt.Errorf("%s is missing, though there are hot files or snapshots: %w", currentName, segment.ErrDamaged)
+		return fmt.Errorf("%s is missing, though there are journal files or snapshots: %w", currentName, segment.ErrDamaged)
 	}
 	if !j.view && !r.found.Clean && settle == nil {
 		if settle, err = r.settleDisk(); err != nil {
@@ -189,7 +189,7 @@ func (r *Recovery) read() error {
 		}
 	}
 	if settle != nil {
-		r.readOnly("the disk does not sync what an earlier process wrote: " + settle.Error())
+		r.readOnly("cannot fsync the data that an earlier process wrote: " + settle.Error())
 	}
 	r.identify(cur)
 	return nil
@@ -240,7 +240,8 @@ func (r *Recovery) follow() error {
 			r.chain = append(r.chain, c)
 			r.known[c.file.ID] = true
 			if n := r.list.claimants(c.predecessor); c.rolls && n > 1 {
-				r.step("%d files say that they follow file %d; %s does, the others were given up before anything in them was acknowledged", n, c.predecessor, c.file.Name())
+				r.step("%d files claim to follow file %d; %s does, "+
+					"and the others were abandoned before anything in them was acknowledged", n, c.predecessor, c.file.Name())
 			}
 			c = r.list.successor(c.file.ID)
 		}
@@ -323,7 +324,7 @@ func (r *Recovery) missing(id uint64) {
 	case why == "":
 		why = "it is missing"
 	}
-	r.add(read.Damage{File: fileName(id), Problem: "a hot file that was in use cannot be read: " + why})
+	r.add(read.Damage{File: fileName(id), Problem: "a journal file that was in use cannot be read: " + why})
 	r.readOnly(fmt.Sprintf("%s was in use and cannot be read (%s)", fileName(id), why))
 }
 
@@ -334,7 +335,7 @@ func (r *Recovery) finish(searches map[uint64]search) error {
 	}
 	r.older()
 	if r.strangers {
-		r.readOnly("decisions are missing: streams that they created are not known by name")
+		r.readOnly("metadata changes are missing, so the names of the streams that they created are unknown")
 	}
 	if n := len(r.chain); n > 0 {
 		tail := r.chain[n-1].file
@@ -356,7 +357,7 @@ func (r *Recovery) finish(searches map[uint64]search) error {
 	r.j.Order.placed, r.j.Order.began = r.j.mu.place-1, r.j.mu.place-1
 	r.j.Order.tail.Advance(r.j.Order.placed)
 	if r.j.epoch > segment.MaxEpoch {
-		r.readOnly("it has been restored or killed too often: frames have no room for a higher epoch")
+		r.readOnly("the store has been restored or killed too often: its epoch has reached the maximum")
 	}
 	return nil
 }
@@ -374,7 +375,8 @@ func (r *Recovery) older() {
 	}
 	young := r.list.files[1] != nil && r.start.Seq > 0
 	if (r.start.There || young || r.last > 0) && r.last < r.start.Seq {
-		r.readOnly(fmt.Sprintf("the snapshots hold decisions up to %d, and the journal ends with %d: it is from an older copy than they are, or its end is damaged", r.start.Seq, r.last))
+		r.readOnly(fmt.Sprintf("the snapshots hold metadata changes up to %d, and the journal ends with %d: "+
+			"it is from an older copy than they are, or its end is damaged", r.start.Seq, r.last))
 	}
 	if n := len(r.chain); n > 0 && r.sink.Sealed(r.chain[n-1].file.ID) { // a seal is decided in a later file
 		r.readOnly(fmt.Sprintf("the journal ends in %s, which was complete: it is from an older copy than the snapshots, or the next file is missing", r.chain[n-1].file.Name()))

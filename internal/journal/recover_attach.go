@@ -52,7 +52,7 @@ func (r *Recovery) Attach(files []SealedFile, streams []StreamState) *Journal {
 		if byID[c.file.ID] == nil {
 			j.mu.files = append(j.mu.files, c.file)
 			if c.footer != nil {
-				r.step("%s has its footer and no decision says so: it is sealed again", c.file.Name())
+				r.step("%s has its footer but is not recorded as sealed: it is sealed again", c.file.Name())
 			}
 		}
 	}
@@ -96,7 +96,8 @@ func (r *Recovery) growFiles() {
 	if most == 0 || need <= room || j.view {
 		return
 	}
-	r.step("files of %d bytes are made, and not of %d: what is decided of one that is there, with %d streams, has to fit", j.cfg.FileSize+need-room, j.cfg.FileSize, most)
+	r.step("new files have %d bytes instead of %d, so that the metadata of an existing file with %d streams fits",
+		j.cfg.FileSize+need-room, j.cfg.FileSize, most)
 	j.cfg.FileSize += need - room
 	j.Directory.free = append(j.Directory.free, j.mu.prepared...)
 	j.mu.prepared = nil
@@ -130,7 +131,7 @@ func (r *Recovery) sealedFile(s SealedFile) *File {
 		f.SetEnd(s.DataEnd)
 		f.SetSize(s.Size)
 		f.InPacks = true
-		r.found.Notes = append(r.found.Notes, f.Name()+" is missing or not what it should be; its records are read from the pack they lie in too")
+		r.found.Notes = append(r.found.Notes, f.Name()+" is missing or damaged; its records are read from their pack")
 		if c != nil && c.file.Size() == s.Size { // the disk has changed bytes, even if no record is lost
 			r.add(read.Damage{
 				File: f.Name(), Offset: s.DataEnd, Length: s.Size - s.DataEnd, Problem: "the footer does not verify",
@@ -143,7 +144,7 @@ func (r *Recovery) sealedFile(s SealedFile) *File {
 		if why == "" {
 			why = "it is missing"
 		}
-		r.add(read.Damage{File: fileName(s.ID), Length: s.Size, Problem: "a sealed hot file cannot be read: " + why})
+		r.add(read.Damage{File: fileName(s.ID), Length: s.Size, Problem: "a sealed journal file cannot be read: " + why})
 		f := newFile(r.j.cfg.FS, s.ID, 0, read.StateMissing)
 		f.SetEnd(s.DataEnd)
 		f.SetSize(s.Size)
@@ -160,7 +161,10 @@ func (r *Recovery) sealedFile(s SealedFile) *File {
 	case c.footer == nil:
 		r.add(read.Damage{File: f.Name(), Offset: s.DataEnd, Length: s.Size - s.DataEnd, Problem: "the footer does not verify; the data is read instead"})
 	case c.footer.DataEnd != s.DataEnd || c.footer.IndexHash != s.IndexHash:
-		r.add(read.Damage{File: f.Name(), Offset: s.DataEnd, Length: s.Size - s.DataEnd, Problem: "the footer is not the one that was decided"})
+		r.add(read.Damage{
+			File: f.Name(), Offset: s.DataEnd, Length: s.Size - s.DataEnd,
+			Problem: "the footer is not the one that the catalog records",
+		})
 	}
 	f.SetEnd(s.DataEnd)
 	f.SetState(read.StateSealed)
@@ -227,10 +231,10 @@ func (r *Recovery) collectRecycled(byID map[uint64]*File) {
 		_ = f.CloseHandle() // it was opened for reading only
 		switch {
 		case err != nil || held > 0:
-			r.found.Notes = append(r.found.Notes, f.Name()+" is not known to hold nothing that is needed and is left alone")
+			r.found.Notes = append(r.found.Notes, f.Name()+" may hold needed data and is left alone")
 			r.j.Directory.strays = append(r.j.Directory.strays, f.Name())
 		case r.found.ReadOnly == nil:
-			r.step("%s was decided to be recycled, or given up: it is free", f.Name())
+			r.step("%s was recycled or abandoned: it is free", f.Name())
 			r.j.Directory.free = append(r.j.Directory.free, f)
 		}
 	}

@@ -19,7 +19,7 @@ func (r *Recovery) take(i int, c *candidate) error {
 	if c.footer != nil && (!known || c.footer.DataEnd == end) {
 		if i+1 == len(r.chain) {
 			r.add(read.Damage{File: c.file.Name(), Offset: c.footer.DataEnd, Problem: "the file that followed this one is missing"})
-			r.readOnly("the newest hot file is missing")
+			r.readOnly("the newest journal file is missing")
 		}
 		return r.takeSealed(c)
 	}
@@ -195,7 +195,8 @@ func (f *File) goesOn(off int64) (bool, error) {
 // abandoned notes whether a whole frame lies after the end that the next file names.
 func (r *Recovery) abandoned(f *File, end int64) {
 	if more, err := f.goesOn(end); more && err == nil {
-		r.step("frames in %s behind %d were given up after a failed write or sync: the next file goes on from there", f.Name(), end)
+		r.step("frames in %s after %d were abandoned after a failed write or fsync: the next file continues from there",
+			f.Name(), end)
 	}
 }
 
@@ -252,10 +253,10 @@ func (r *Recovery) indexedDecisions(f *File, own segment.Run) error {
 	if own.Last <= r.start.Seq {
 		return nil
 	}
-	r.step("decisions up to %d are read from %s alone, without its records", own.Last, f.Name())
+	r.step("metadata changes up to %d are read from %s alone, without its records", own.Last, f.Name())
 	for _, e := range own.Extents {
 		if err := r.extentDecisions(f, e); err != nil {
-			return fmt.Errorf("read decisions: %w", err)
+			return fmt.Errorf("read metadata changes: %w", err)
 		}
 	}
 	if r.nextSeq <= own.Last {
@@ -269,7 +270,10 @@ func (r *Recovery) extentDecisions(f *File, e segment.Extent) error {
 	s := segment.NewScan(f, f.Nonce, e.Off, e.Off+e.Len, segment.WalkerOptions{})
 	for s.Next() {
 		if h := s.Hole(); h != nil {
-			r.add(read.Damage{File: f.Name(), Offset: h.Off, Length: h.End - h.Off, Problem: "decisions cannot be read: " + h.Reason})
+			r.add(read.Damage{
+				File: f.Name(), Offset: h.Off, Length: h.End - h.Off,
+				Problem: "metadata changes cannot be read: " + h.Reason,
+			})
 			continue
 		}
 		bad, err := s.CheckFrame()
@@ -314,7 +318,7 @@ func (r *Recovery) decisions(w *segment.Walker) error {
 			r.lost(rec.Seq - 1)
 		}
 		if err := r.sink.Decision(rec.Seq, rec.Payload); err != nil {
-			return fmt.Errorf("decision %d: %w", rec.Seq, err)
+			return fmt.Errorf("metadata change %d: %w", rec.Seq, err)
 		}
 		r.found.Replayed++
 		r.expect(rec.Seq + 1)
@@ -324,9 +328,10 @@ func (r *Recovery) decisions(w *segment.Walker) error {
 // lost notes that the decisions up to last cannot be read. Their content is unknown, and no decision ever replaces
 // them. The sink folds the later decisions as far as it can.
 func (r *Recovery) lost(last uint64) {
-	what := fmt.Sprintf("decisions %d..%d are missing", r.nextSeq, last)
-	r.step("%s: what lies behind them is folded as far as it follows without them", what)
-	r.readOnly(what + ": what they deleted or trimmed may show, and streams that they created are not known by name")
+	what := fmt.Sprintf("metadata changes %d..%d are missing", r.nextSeq, last)
+	r.step("%s: later changes are applied as far as possible without them", what)
+	r.readOnly(what + ": records that they deleted or trimmed may reappear, " +
+		"and the names of the streams that they created are unknown")
 	r.expect(last + 1)
 }
 

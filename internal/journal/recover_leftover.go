@@ -46,7 +46,7 @@ func (r *Recovery) leftover(c *candidate, acknowledged search) error {
 	whole := c.header.Capacity <= r.j.cfg.FileSize && f.Size() == c.header.Capacity
 	if r.found.Clean && !c.rolls && whole && r.j.Directory.current.names(f.ID) {
 		r.j.mu.prepared = append(r.j.mu.prepared, f)
-		r.step("%s was prepared by the last life and is used as it is", f.Name())
+		r.step("%s was prepared by the previous run and is used as it is", f.Name())
 		return nil
 	}
 	if f.Size() < c.header.Capacity {
@@ -67,7 +67,7 @@ func (r *Recovery) leftover(c *candidate, acknowledged search) error {
 		r.j.mu.prepared = append(r.j.mu.prepared, f)
 		return nil
 	}
-	r.step("%s was prepared and not taken, or given up: it is free", f.Name())
+	r.step("%s was prepared but never used, or was abandoned: it is free", f.Name())
 	r.j.Directory.free = append(r.j.Directory.free, f)
 	return nil
 }

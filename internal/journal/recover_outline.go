@@ -49,7 +49,7 @@ func (r *Recovery) takeOutlined(f *File, end int64) (bool, error) {
 		l.next = run.Last + 1
 		r.addRun(f, l, run)
 	}
-	r.step("%s is complete, and its outline says where its records lie: its data is read when it is sealed", f.Name())
+	r.step("%s is complete, and its outline locates its records: its data is read when it is sealed", f.Name())
 	return true, nil
 }
 

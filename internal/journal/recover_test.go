@@ -333,7 +333,8 @@ func TestDecisionsBehindAMissingOneAreToldOf(t *testing.T) {
 				}
 			}
 			w = open(t, mem, life{})
-			if w.found.ReadOnly == nil || !strings.Contains(w.found.ReadOnly.Error(), "decisions 2..2 are missing") || len(w.found.Damage) == 0 {
+			if w.found.ReadOnly == nil || !strings.Contains(w.found.ReadOnly.Error(), "metadata changes 2..2 are missing") ||
+				len(w.found.Damage) == 0 {
 				t.Errorf("sealed %v, byte %d: %v, %+v", sealed, at, w.found.ReadOnly, w.found.Damage)
 			}
 			if !w.book.gap || w.book.last < 3 || w.j.Lane(2) != nil {

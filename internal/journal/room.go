@@ -115,7 +115,8 @@ func (rm *Room) AdmitStream(more int64) error {
 		looked, next := rm.gate.NextLook()
 		return rm.gate.WaitFor(Admission, looked, next)
 	}
-	return fmt.Errorf("%w, nor for what is known of another stream: %w: trim or delete streams, or raise HotBudget", ErrFull, err)
+	return fmt.Errorf("%w, nor for the metadata of another stream: %w: trim or delete streams, or raise HotBudget",
+		ErrFull, err)
 }
 
 // NextLook is for a caller that was refused room, for the journal or for packs. It returns nil if no running or pending

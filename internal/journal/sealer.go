@@ -433,7 +433,7 @@ func (b *sealBuilder) put(tail []byte) (err error) {
 // segment.ErrDamaged.
 func (sl *Sealer) SealedAs(f *File) (footer segment.Footer, runs []segment.Run, err error) {
 	if !f.Acquire() {
-		return footer, nil, fmt.Errorf("%s was given up meanwhile: %w", f.Name(), read.ErrStale)
+		return footer, nil, fmt.Errorf("%s was removed meanwhile: %w", f.Name(), read.ErrStale)
 	}
 	defer f.Release()
 	ft, err := f.ReadFooter(f.Size())

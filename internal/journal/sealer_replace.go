@@ -40,17 +40,17 @@ func (sl *Sealer) replace(f *File, from io.ReaderAt, want Seal) (err error) {
 	tmp := f.Name() + ".tmp"
 	h, err := f.fs.Create(tmp)
 	if err != nil {
-		return fmt.Errorf("mend %s: %w", f.Name(), err)
+		return fmt.Errorf("repair %s: %w", f.Name(), err)
 	}
 	if err = copyWhole(h, from, want); err == nil {
 		err = f.fs.Rename(tmp, f.Name())
 	}
 	if err = errors.Join(err, h.Close()); err != nil {
 		_ = f.fs.Remove(tmp) // if this fails, the next life removes it
-		return fmt.Errorf("mend %s: %w", f.Name(), err)
+		return fmt.Errorf("repair %s: %w", f.Name(), err)
 	}
 	if err := f.fs.SyncDir(Dir); err != nil {
-		return fmt.Errorf("mend %s: %w", f.Name(), err)
+		return fmt.Errorf("repair %s: %w", f.Name(), err)
 	}
 	f.SetSize(want.Size)
 	f.replaced.Store(true)

@@ -280,14 +280,14 @@ func (sp *Supply) makeFile(s sizes, allowed allowance) error {
 		err = sp.identify(b, f)
 	}
 	if err != nil {
-		return fmt.Errorf("prepare a hot file: %w", err)
+		return fmt.Errorf("prepare a journal file: %w", err)
 	}
 	if err := f.SetHandle(b.h); err != nil {
 		return err
 	}
 	if err := sp.dir.nameFiles(f); err != nil {
 		sp.dir.free = append(sp.dir.free, f)
-		return fmt.Errorf("prepare a hot file: %w", errors.Join(err, f.CloseHandle()))
+		return fmt.Errorf("prepare a journal file: %w", errors.Join(err, f.CloseHandle()))
 	}
 	sp.mu.Lock()
 	sp.mu.prepared = append(sp.mu.prepared, f)

@@ -105,7 +105,7 @@ func (a *Announcer) Announce(ctx context.Context, r Report) error {
 		err = a.put(ctx, object.Bytes(raw))
 	}
 	if a.failed = err != nil; a.failed {
-		return fmt.Errorf("tell the leader of this machine: %w", err)
+		return fmt.Errorf("report this follower's status to the leader: %w", err)
 	}
 	return nil
 }

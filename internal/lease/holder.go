@@ -15,9 +15,9 @@ import (
 
 var (
 	// ErrLost says that the bucket is no longer this machine's.
-	ErrLost = errors.New("this machine has lost its turn")
+	ErrLost = errors.New("no longer the leader")
 	// ErrRunOut says that the lease had run out when the store was closed.
-	ErrRunOut = errors.New("the lease had run out when the store was closed")
+	ErrRunOut = errors.New("the lease had expired when the store was closed")
 	// ErrSuspended is the Trouble of a lease between Suspend and Resume.
 	ErrSuspended = errors.New("the disk is full, so this machine is offering leadership to another")
 )
@@ -140,11 +140,11 @@ func (h *Holder) putting() (landed func()) {
 }
 
 func (h *Holder) deposed(by cold.Lease) {
-	taker := "a store without a lease"
+	taker := "a restore or a standalone server"
 	if by.Length > 0 {
 		taker = by.Name
 	}
-	h.lose(by, fmt.Errorf("%w: %s has taken over; close the store, and open it again to wait for the next turn",
+	h.lose(by, fmt.Errorf("%w: %s has taken over; close the store, and open it again to rejoin the pair",
 		ErrLost, taker))
 }
 
@@ -289,10 +289,10 @@ func (d *diskWatch) trouble() error {
 	if write == 0 || write != d.write {
 		d.write, d.since = write, time.Now()
 	} else if lasts := time.Since(d.since); err == nil && lasts >= d.patience {
-		err = fmt.Errorf("a write to its disk has not ended for %v", lasts.Round(time.Second))
+		err = fmt.Errorf("a write to its disk has been stalled for %v", lasts.Round(time.Second))
 	}
 	if err != nil {
-		return fmt.Errorf("this machine leaves the turn to another: %w", err)
+		return fmt.Errorf("this machine is giving up leadership: %w", err)
 	}
 	return nil
 }

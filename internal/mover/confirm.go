@@ -255,7 +255,7 @@ func (cs *Copies) answered(pack uint64, state catalog.PackFile, asks uint64, err
 		return "", nil
 	case state.Evicted:
 		cs.mu.lost[pack] = err
-		detail = fmt.Sprintf("the hot file that was cut into pack %d stays", pack)
+		detail = fmt.Sprintf("the journal file that was compressed into pack %d stays", pack)
 	default:
 		v.again[pack] = true
 		detail = fmt.Sprintf("pack %d stays on the disk, and is uploaded again", pack)

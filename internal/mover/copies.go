@@ -44,15 +44,15 @@ var verdicts = [...]struct {
 	why  string // why the copy stays, for people
 }{
 	onlyHere:         {why: "it is not uploaded yet"},
-	taken:            {open: true, why: "another store has taken the bucket"},
-	unlooked:         {open: true, soon: true, why: "the bucket has not been looked at yet"},
+	taken:            {open: true, why: "another store has claimed the bucket"},
+	unlooked:         {open: true, soon: true, why: "the bucket has not been checked yet"},
 	doubted:          {open: true, why: "its object is damaged or missing"},
 	damaged:          {why: "its object is damaged or missing"},
-	untold:           {soon: true, why: "the bucket has not been told of it yet"},
-	coming:           {soon: true, why: "it is just being brought to the disk"},
-	objectUnanswered: {why: "the bucket did not answer whether it has it"},
-	bucketUnanswered: {open: true, why: "the bucket did not answer whether it has it"},
-	unconfirmed:      {open: true, soon: true, why: "the bucket is being asked whether it has it"},
+	untold:           {soon: true, why: "it is not in the bucket's manifest yet"},
+	coming:           {soon: true, why: "it is being downloaded"},
+	objectUnanswered: {why: "the bucket did not confirm that it has the pack"},
+	bucketUnanswered: {open: true, why: "the bucket did not confirm that it has the pack"},
+	unconfirmed:      {open: true, soon: true, why: "its object is being checked"},
 	Spare:            {soon: true, why: "it may go"},
 }
 

@@ -135,7 +135,7 @@ func (o *owner) erase(pack uint64) (string, error) {
 	o.mu.Unlock()
 	err := o.decide(func(c *catalog.Catalog) (catalog.Decision, error) { return catalog.Erased{Pack: pack}, nil })
 	if err != nil {
-		return "", fmt.Errorf("decide that the object of pack %d is erased: %w", pack, err)
+		return "", fmt.Errorf("record that the object of pack %d is erased: %w", pack, err)
 	}
 	return fmt.Sprintf("pack %d has no object any more", pack), nil
 }

@@ -45,7 +45,8 @@ func (cs *Copies) left(c *catalog.Catalog, goal *Goal, cutting bool) (waiting bo
 		err := fmt.Errorf("upload pack %d: %w", pack, cs.mu.lost[pack])
 		former := c.Former(pack)
 		if len(former) > 0 && !slices.ContainsFunc(former, func(o catalog.Object) bool { return cs.mu.confirm.again[o.Pack] }) {
-			err = fmt.Errorf("%w; its records are still in the bucket, in the packs that it took the place of, and a restore brings them back", err)
+			err = fmt.Errorf("%w; its records are still in the bucket, in the packs that it replaced, "+
+				"and a restore recovers them", err)
 		}
 		lost = append(lost, err)
 	}

@@ -23,7 +23,7 @@ const leastResidency = 5 * time.Minute
 const mostEnded = 64
 
 // ErrNoRoom says that a pack is not hydrated because no pack may be evicted to make room.
-var ErrNoRoom = errors.New("no room to hydrate")
+var ErrNoRoom = errors.New("no space to hydrate")
 
 // WishKey names the records that a caller wants hydrated, so that a repeated call gets the outcome of the first.
 type WishKey struct {
@@ -329,7 +329,7 @@ func (hy *Hydrator) hydrate(pack uint64) (string, error) {
 		return "", err
 	}
 	if corrected {
-		return fmt.Sprintf("pack %d is on the disk again: one changed byte of its object was undone", pack), nil
+		return fmt.Sprintf("pack %d is on the disk again: one changed byte of its object was corrected", pack), nil
 	}
 	return fmt.Sprintf("pack %d is %son the disk again, %d bytes", pack, there, state.Size), nil
 }
@@ -397,11 +397,11 @@ func (hy *Hydrator) Settle(who string, k packs.Known) error {
 	var illegal *catalog.IllegalError
 	switch {
 	case err != nil && known && state.Hydrated: // accepted: the next life finds out whether the decision is durable
-		return fmt.Errorf("decide that pack %d is hydrated: %w", k.ID, err)
+		return fmt.Errorf("record that pack %d is hydrated: %w", k.ID, err)
 	case errors.As(err, &illegal): // dropped since
 		return tier.Discard(k.ID)
 	case err != nil:
-		return fmt.Errorf("decide that pack %d is hydrated: %w", k.ID, errors.Join(err, tier.Discard(k.ID)))
+		return fmt.Errorf("record that pack %d is hydrated: %w", k.ID, errors.Join(err, tier.Discard(k.ID)))
 	}
 	if err := tier.Adopt(k); err != nil {
 		return err

@@ -102,6 +102,6 @@ func (o *owner) compare(state cold.State, behind bool, there map[string]int64) (
 	if !o.Bucket.Anew {
 		return lacks
 	}
-	o.Event(Event{Move{Kind: Look}, "the bucket is taken without them", lacks})
+	o.Event(Event{Move{Kind: Look}, "the bucket is claimed without them", lacks})
 	return nil
 }

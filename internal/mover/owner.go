@@ -79,7 +79,7 @@ func (o *owner) claim() (string, error) {
 		}
 		err = o.decide(func(*catalog.Catalog) (catalog.Decision, error) { return take, nil })
 		if err != nil {
-			return "", fmt.Errorf("decide that the bucket is taken: %w", err)
+			return "", fmt.Errorf("record the fencing token: %w", err)
 		}
 		o.taking = take.Claim
 	}
@@ -98,7 +98,7 @@ func (o *owner) claim() (string, error) {
 	o.mu.Lock()
 	o.mu.claimed = true
 	o.mu.Unlock()
-	return fmt.Sprintf("under claim %016x", claim), nil
+	return fmt.Sprintf("with fencing token %016x", claim), nil
 }
 
 // Adopt makes the mover take the bucket for this directory, even from another owner. The adoption is complete once all
@@ -159,7 +159,8 @@ func (o *owner) takeBack(claim, epoch uint64) error {
 func (o *owner) comesHome() {
 	if from := o.Bucket.Home.Came(); from != "" {
 		o.Event(Event{Move: Move{Kind: Arrive}, Detail: fmt.Sprintf(
-			"the store was last used in %s: what it finds in the bucket stays there for at least %d days after it needs it no more, because another copy of the store may need it",
+			"the store was last used in %s: existing objects stay in the bucket for at least %d days after they become "+
+				"obsolete, because another copy of the store may need them",
 			from, int(notes.Grace.Hours())/24)})
 	}
 	_ = o.Bucket.Home.Save()

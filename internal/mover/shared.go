@@ -202,7 +202,7 @@ func (s *shared) RemoveIfGivenUp(pack uint64) error {
 		return err
 	}
 	if err := s.Warm.Drop(pack); err != nil && !errors.Is(err, warm.ErrUnknown) {
-		return fmt.Errorf("pack %d was given up while it came: %w", pack, err)
+		return fmt.Errorf("pack %d was removed during its download: %w", pack, err)
 	}
 	return nil
 }

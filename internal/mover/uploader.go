@@ -40,7 +40,7 @@ func (u *uploader) upload(pack uint64) (string, error) {
 			return "", nil // the pack is no longer needed
 		}
 		if err != nil {
-			return "", fmt.Errorf("decide that pack %d is uploaded: %w", pack, err)
+			return "", fmt.Errorf("record that pack %d is uploaded: %w", pack, err)
 		}
 		if state, ok = u.packFile(pack); !ok {
 			return "", nil
@@ -55,7 +55,7 @@ func (u *uploader) upload(pack uint64) (string, error) {
 		return "", nil // dropped since
 	}
 	if err != nil {
-		return "", fmt.Errorf("decide that pack %d has been uploaded: %w", pack, err)
+		return "", fmt.Errorf("record that pack %d has been uploaded: %w", pack, err)
 	}
 	return fmt.Sprintf("pack %d is %s, %d bytes", pack, cold.Key(state.Claim, pack), state.Size), nil
 }

@@ -136,7 +136,7 @@ func OpenHome(fsy fsys.FS, claim uint64, now func() time.Time) *Home {
 	case found:
 		h.mu.came = s.Place.Left(here)
 	case claim != 0:
-		h.mu.came = "a place that is not known"
+		h.mu.came = "an unknown location"
 		s.Untold.At = now()
 	}
 	h.replaced = time.Now().Add(-max(0, now().Sub(s.Untold.At)))

@@ -13,7 +13,8 @@ func (e *HeldError) Error() string {
 	if !e.Sudden.exceeds(e.Share, e.Aging) {
 		why = "are due by age in a backup, or by a clock that was in doubt"
 	}
-	return fmt.Sprintf("retention is held: %d of %d records, %d of %d bytes, %s: check the clock and the limits, then confirm that with `aof retention run --confirm`, or with RunRetention",
+	return fmt.Sprintf("retention is held: %d of %d records, %d of %d bytes, %s: check the clock and the limits, "+
+		"then confirm the trim with `aof retention run --confirm`, or with RunRetention",
 		e.Sudden.Records, e.Aging.Records, e.Sudden.Bytes, e.Aging.Bytes, why)
 }
 

@@ -290,7 +290,7 @@ func (r *Retainer) expire(plan *Plan, now moment, decide Deciding, settled func(
 		r.Journal.FilesMayBeFree()
 	}
 	if err != nil {
-		err = fmt.Errorf("decide what is trimmed by the limits of streams: %w", err)
+		err = fmt.Errorf("record the trims of retention: %w", err)
 	}
 	r.looked(plan, now, err == nil)
 	return done, err

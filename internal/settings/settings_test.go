@@ -162,7 +162,7 @@ func TestMistakesInTheFileAreNamedWithTheirLines(t *testing.T) {
 			`when_full is the boolean true: it must be "fail" or "wait"`,
 		}},
 		{"too little for packs", "warm_budget = 1", []string{
-			"warm_budget 1 is below 100KiB, the minimum for packs cut from hot files of 16KiB",
+			"warm_budget 1 is below 100KiB, the minimum for packs made from journal files of 16KiB",
 			"lower hot_file_size, or set hot_only",
 		}},
 		{"an age on the disk without a bucket", `local_age = "7d"`, []string{
@@ -174,7 +174,7 @@ func TestMistakesInTheFileAreNamedWithTheirLines(t *testing.T) {
 		{"no TOML", "max_record: 1\n", []string{"line 1, column ", "is not TOML"}},
 		{"no text", "\x80\xfe\x00", []string{"is not TOML"}},
 		{"what does not fit together", "hot_file_size = \"64KiB\"\nmax_batch = \"1MiB\"", []string{
-			"max_batch 1MiB does not fit into a hot file of 64KiB, which has room for",
+			"max_batch 1MiB does not fit into a journal file of 64KiB, which holds batches of",
 		}},
 		{"too much", strings.Repeat("# no settings\n", 80_000), []string{"is over 1 MiB"}},
 	} {

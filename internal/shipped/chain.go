@@ -21,7 +21,7 @@ const (
 )
 
 // ErrTailTooLong says that the tail does not fit into the memory of a mirror.
-var ErrTailTooLong = errors.New("the tail of the bucket does not fit into memory")
+var ErrTailTooLong = errors.New("the journal tail in the bucket does not fit into memory")
 
 var (
 	errOverlaps = fmt.Errorf("%w: it does not follow the piece before it", cold.ErrDamaged)
@@ -99,8 +99,8 @@ func (s *Source) readChain(ctx context.Context, c chain, list bool) (chain, erro
 	case errors.Is(err, cold.ErrDamaged), errors.Is(err, ErrTailTooLong):
 		c.stop(len(c.pieces), err)
 	case errors.Is(err, object.ErrDenied):
-		return c, fmt.Errorf("%w; reading the newest records needs the permission to list the bucket: "+
-			"without it, S3 refuses the request for an object that is not there yet", err)
+		return c, fmt.Errorf("%w; reading the newest records needs permission to list the bucket: without it, "+
+			"S3 refuses the request for an object that is not there yet", err)
 	default:
 		return c, err
 	}

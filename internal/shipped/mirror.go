@@ -16,7 +16,7 @@ import (
 )
 
 // ErrDiverged says that the newest head does not continue the history that a mirror shows.
-var ErrDiverged = errors.New("the bucket has another history than before")
+var ErrDiverged = errors.New("the bucket's history has been replaced")
 
 // State is the part of a store that can be read from its bucket under one head, without the tail.
 type State struct {

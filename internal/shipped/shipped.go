@@ -73,14 +73,14 @@ type Known struct {
 func (s *Source) Fold(ctx context.Context, h *cold.Head) (*Known, error) {
 	k := &Known{Catalog: catalog.New(), Epoch: h.Epoch}
 	if h.LastSeq() == 0 {
-		return nil, fmt.Errorf("%w: the bucket was taken, and nothing was uploaded to it yet", cold.ErrNoHead)
+		return nil, fmt.Errorf("%w: the bucket has been claimed, but nothing has been uploaded to it yet", cold.ErrNoHead)
 	}
 	behind := h.Decisions
 	if !h.Snapshot.Zero() {
 		err := s.load(ctx, h, h.Snapshot, k)
 		if unusable(err) && !h.Former.Zero() {
 			if !s.Incomplete {
-				return nil, fmt.Errorf("%w; an incomplete restore takes the one before, which knows decisions up to %d of %d",
+				return nil, fmt.Errorf("%w; an incomplete restore uses the previous one, which has metadata changes up to %d of %d",
 					err, h.Former.Seq, h.LastSeq())
 			}
 			if e := s.load(ctx, h, h.Former, k); e != nil {
@@ -99,7 +99,7 @@ func (s *Source) Fold(ctx context.Context, h *cold.Head) (*Known, error) {
 			err = k.Catalog.Apply(seq, d)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("decision %d in the head of the bucket: %w", seq, err)
+			return nil, fmt.Errorf("metadata change %d in the bucket's manifest: %w", seq, err)
 		}
 	}
 	for f := range k.Catalog.Files() {
@@ -130,7 +130,7 @@ func (s *Source) read(ctx context.Context, h *cold.Head, ref cold.SnapshotRef) e
 	}
 	c, at, store, err := catalog.DecodeSnapshot(raw)
 	if err == nil && (store != h.Store || at.Seq != ref.Seq) {
-		err = fmt.Errorf("%w: it is not the one that the head tells of", catalog.ErrMalformed)
+		err = fmt.Errorf("%w: it is not the one that the manifest names", catalog.ErrMalformed)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", ref.SnapshotKey, err)

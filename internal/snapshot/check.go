@@ -73,7 +73,7 @@ func checkDecisions(ctx context.Context, fsy fsys.FS, j *journal.Journal, ledger
 		return nil, err
 	}
 	for _, d := range damage {
-		c.problem("decision %d, in %s at %d, does not verify", d.First, d.File, d.Offset)
+		c.problem("metadata change %d, in %s at %d, does not verify", d.First, d.File, d.Offset)
 	}
 	f.end(ledger)
 	if err := c.sealed(j, ledger); err != nil {
@@ -125,7 +125,8 @@ func (f *folding) compare() {
 		f.left = f.left[1:]
 		again := catalog.EncodeSnapshot(nil, f.catalog, s.Position, s.Store)
 		if !bytes.Equal(again, s.raw) && !bytes.Equal(again, reencoded(&s)) {
-			f.checked.problem("%s is not what the decisions up to %d add up to: they differ from byte %d on", s.Name, s.Position.Seq, differsAt(again, s.raw))
+			f.checked.problem("%s is not what the metadata changes up to %d add up to: they differ from byte %d on",
+				s.Name, s.Position.Seq, differsAt(again, s.raw))
 		}
 	}
 }
@@ -159,7 +160,7 @@ func (f *folding) decision(d journal.DecisionAt) error {
 		return nil
 	}
 	if d.Seq > next {
-		f.stop("decisions %d to %d are missing before %s at %d", next, d.Seq-1, d.File, d.Offset)
+		f.stop("metadata changes %d to %d are missing before %s at %d", next, d.Seq-1, d.File, d.Offset)
 		return nil
 	}
 	decision, err := catalog.Decode(d.Payload)
@@ -167,10 +168,10 @@ func (f *folding) decision(d journal.DecisionAt) error {
 		err = f.catalog.Apply(d.Seq, decision)
 	}
 	if errors.Is(err, catalog.ErrVersion) {
-		return fmt.Errorf("decision %d: %w", d.Seq, err)
+		return fmt.Errorf("metadata change %d: %w", d.Seq, err)
 	}
 	if err != nil {
-		f.stop("decision %d, in %s at %d: %v", d.Seq, d.File, d.Offset, err)
+		f.stop("metadata change %d, in %s at %d: %v", d.Seq, d.File, d.Offset, err)
 		return nil
 	}
 	if d.Seq <= f.newest {
@@ -193,12 +194,14 @@ func (f *folding) end(ledger *ledger.Ledger) {
 		return
 	}
 	for _, s := range f.left {
-		f.checked.problem("%s holds decisions up to %d, and there are none behind %d", s.Name, s.Position.Seq, f.catalog.LastSeq())
+		f.checked.problem("%s holds metadata changes up to %d, and there are none behind %d",
+			s.Name, s.Position.Seq, f.catalog.LastSeq())
 	}
 	ledger.Read(func(c *catalog.Catalog) {
 		works, fold := catalog.EncodeSnapshot(nil, c, catalog.Position{}, [16]byte{}), catalog.EncodeSnapshot(nil, f.catalog, catalog.Position{}, [16]byte{})
 		if len(f.left) == 0 && !bytes.Equal(works, fold) {
-			f.checked.problem("decisions 1 to %d, folded from the oldest snapshot, differ from what the store works with, which is from the newest", f.catalog.LastSeq())
+			f.checked.problem("metadata changes 1 to %d, applied to the oldest snapshot, differ from the catalog in use, "+
+				"which is from the newest", f.catalog.LastSeq())
 		}
 	})
 }
@@ -226,7 +229,7 @@ func (c *Checked) sealed(j *journal.Journal, ledger *ledger.Ledger) error {
 		}
 		ledger.Read(func(cat *catalog.Catalog) { runs = decided(cat, d.Sealed, runs) })
 		if why := difference(d.Sealed, footer, runs); why != "" {
-			c.problem("%s is not what was decided of it: %s", f.Name(), why)
+			c.problem("%s does not match its catalog entry: %s", f.Name(), why)
 			continue
 		}
 		c.Sealed++
@@ -249,9 +252,9 @@ func difference(d catalog.Sealed, footer segment.Footer, runs []segment.Run) str
 	case footer.DataEnd != d.DataEnd || footer.Size() != d.Size:
 		return fmt.Sprintf("its data ends at %d of %d bytes, not at %d of %d", footer.DataEnd, footer.Size(), d.DataEnd, d.Size)
 	case footer.Checksum != d.Checksum:
-		return "its checksum is another"
+		return "its checksum differs"
 	case footer.IndexHash != d.IndexHash:
-		return "its run index is another"
+		return "its run index differs"
 	case len(runs) != len(d.Runs):
 		return fmt.Sprintf("it has %d runs, not %d", len(runs), len(d.Runs))
 	}

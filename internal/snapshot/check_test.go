@@ -113,7 +113,7 @@ func TestASnapshotThatIsNotWhatWasDecidedIsFound(t *testing.T) {
 		s.forge(which, func(c *catalog.Catalog) { again(t, c, catalog.Deleted{Ordinal: 1}) })
 		c := s.check()
 		text := strings.Join(c.Problems, "\n")
-		if text == "" || which == 1 && !strings.Contains(text, "is not what the decisions up to") {
+		if text == "" || which == 1 && !strings.Contains(text, "is not what the metadata changes up to") {
 			t.Errorf("%s: %q", name, c.Problems)
 		}
 	}

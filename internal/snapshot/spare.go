@@ -119,7 +119,7 @@ func (s *Set) Reserve() error {
 func (s *Set) allocateSpare(i int, size int64) error {
 	f, err := OpenOrCreate(s.cfg.FS, spareName(i))
 	if err != nil {
-		return fmt.Errorf("set room aside for the next snapshot: %w", err)
+		return fmt.Errorf("reserve space for the next snapshot: %w", err)
 	}
 	for {
 		if err = s.cfg.Journal.Room.Fits(size - s.spares[i]); err == nil {
@@ -134,7 +134,7 @@ func (s *Set) allocateSpare(i int, size int64) error {
 		}
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("set %d bytes aside for the next snapshot: %w", size, err)
+		return fmt.Errorf("reserve %d bytes for the next snapshot: %w", size, err)
 	}
 	s.spares[i] = size
 	return nil
@@ -167,7 +167,7 @@ func (s *Set) keepAsSpare(i int, old kept) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("keep the room of %s: %w", old.name, err)
+		return fmt.Errorf("keep the space of %s: %w", old.name, err)
 	}
 	s.spares[i] = old.bytes
 	return nil

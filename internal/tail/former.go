@@ -73,7 +73,7 @@ func (w *Writer) lacks(p *Piece) string {
 		}
 	})
 	if p.Decided >= end {
-		return fmt.Sprintf("%s has decisions that this directory lacks, so the directory is an older copy", p.Key())
+		return fmt.Sprintf("%s has metadata changes that this directory lacks, so the directory is an older copy", p.Key())
 	}
 	return ""
 }

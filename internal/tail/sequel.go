@@ -64,7 +64,7 @@ func (s *Sequel) decisions(w *segment.Walker) error {
 		}
 		d, err := catalog.Decode(rec.Payload)
 		if err != nil {
-			return fmt.Errorf("decision %d: %w", rec.Seq, err)
+			return fmt.Errorf("metadata change %d: %w", rec.Seq, err)
 		}
 		if err := s.Catalog.Follow(rec.Seq, d); err != nil && !s.Lenient {
 			return fmt.Errorf("%w: %w", cold.ErrDamaged, err)

@@ -170,7 +170,7 @@ func (w *Writer) Bar(ctx context.Context, file uint64) error {
 }
 
 // ErrNeeded says that the head still needs objects of the tail, because no uploaded pack has their records.
-var ErrNeeded = errors.New("the tail of the bucket has records that could not be uploaded as packs")
+var ErrNeeded = errors.New("the journal tail in the bucket has records that could not be uploaded as packs")
 
 // Clear removes the bytes of the hot files before file from the tail, and of all earlier lives. Bar and an upload of
 // packs come first. Objects are left if the error is not nil, or if a put of them may arrive and cannot be kept out.

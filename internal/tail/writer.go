@@ -27,9 +27,9 @@ const (
 
 var (
 	// ErrPacksFirst says that the chain cannot go on until packs have the records so far, and the head tells of them.
-	ErrPacksFirst = errors.New("packs have to be uploaded before the tail goes on")
+	ErrPacksFirst = errors.New("packs have to be uploaded before the journal tail can continue")
 	// ErrSucceeded says that another life has taken the bucket.
-	ErrSucceeded = fmt.Errorf("the tail ends: %w", cold.ErrFenced)
+	ErrSucceeded = fmt.Errorf("the journal tail ends: %w", cold.ErrFenced)
 )
 
 // Writer keeps the chain of one life. Its methods are for any goroutine.
@@ -150,7 +150,7 @@ func (w *Writer) put(ctx context.Context, claim uint64) error {
 	o := cold.TailObject(claim, l.name)
 	put := w.packs.PutTail(ctx, o, w.pending)
 	if put != nil && !errors.Is(put, cold.ErrForeign) { // another object is that of a successor, which ends the chain
-		return refusal(ctx, fmt.Errorf("put %s: %w", o.Key(), put))
+		return refusal(ctx, fmt.Errorf("upload %s: %w", o.Key(), put))
 	}
 	switch other, err := w.packs.Successor(ctx, w.head, claim); {
 	case err != nil:

@@ -69,7 +69,7 @@ func (w *Writer) read(f *journal.File, end int64, claim uint64) error {
 	var buf []byte
 	for most := int64(usualPiece); len(p.Frames) == 0; most *= 2 {
 		if most > maxPiece {
-			return errors.New("a round is too large, or damaged")
+			return errors.New("a group commit is too large, or damaged")
 		}
 		buf = make([]byte, headerBytes+min(most, end-p.Offset))
 		if err := segment.ReadFull(f.Stored(), buf[headerBytes:], p.Offset); err != nil {

@@ -83,7 +83,7 @@ func parse(rawURL string) (func(context.Context) (object.Store, error), error) {
 	if u.Scheme == "" {
 		return nil, fmt.Errorf("the URL begins with neither file:// nor s3://; want file:///directory or s3://bucket/prefix")
 	}
-	return nil, fmt.Errorf("%q is no kind of URL that is known; want file:///directory or s3://bucket/prefix", u.Scheme)
+	return nil, fmt.Errorf("%q is not a known URL scheme; want file:///directory or s3://bucket/prefix", u.Scheme)
 }
 
 // opened keeps a nil pointer from becoming a store that is not nil.

@@ -67,7 +67,7 @@ func TestURLsThatAreRefused(t *testing.T) {
 	for raw, says := range map[string]string{
 		"":                         "want file:///directory",
 		"/var/backup":              "neither file:// nor s3://",
-		"gs://bucket":              "no kind of URL",
+		"gs://bucket":              "not a known URL scheme",
 		"file://var/backup":        "file:///var/backup",
 		"file:backup":              "whole path",
 		"file://":                  "whole path",

@@ -66,7 +66,7 @@ func Settings() []string {
 }
 
 // errSecret says where credentials come from.
-var errSecret = errors.New("credentials have no place in the URL, which is shown and logged: " +
+var errSecret = errors.New("credentials must not be in the URL, which is shown and logged: " +
 	"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, name a profile of ~/.aws/credentials, or give the instance a role")
 
 // Parse reads a URL like s3://bucket/prefix?endpoint=https://host:9000&region=eu-central-1.
@@ -77,7 +77,7 @@ func Parse(u *url.URL) (Config, error) {
 	c := Config{Bucket: u.Host, Prefix: strings.Trim(u.Path, "/")}
 	query, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
-		return Config{}, fmt.Errorf("the settings behind the question mark: %w", err)
+		return Config{}, fmt.Errorf("the settings after the question mark: %w", err)
 	}
 	// With an endpoint the host rarely knows the names of the buckets.
 	c.PathStyle = query.Has("endpoint")
@@ -87,7 +87,7 @@ func Parse(u *url.URL) (Config, error) {
 		case known && len(values) > 1:
 			return Config{}, fmt.Errorf("%s is set %d times", name, len(values))
 		case known && values[0] == "":
-			return Config{}, fmt.Errorf("%s is set to nothing", name)
+			return Config{}, fmt.Errorf("%s is empty", name)
 		case known:
 			if err := set(&c, values[0]); err != nil {
 				return Config{}, fmt.Errorf("%s: %w", name, err)
@@ -114,7 +114,7 @@ func secret(name string) bool {
 
 func (c *Config) check() error {
 	if !bucketName(c.Bucket) {
-		return fmt.Errorf("%q is no name of a bucket: 3 to 63 lower-case letters, digits, hyphens, and dots", c.Bucket)
+		return fmt.Errorf("%q is not a valid bucket name: 3 to 63 lower-case letters, digits, hyphens, and dots", c.Bucket)
 	}
 	if c.Prefix != "" {
 		if err := object.CheckKey(c.Prefix); err != nil {
@@ -147,7 +147,7 @@ func checkEndpoint(endpoint string) error {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 		return errors.New("endpoint: want https://host:port, or http for a server nearby")
 	case u.RawQuery != "" || u.Fragment != "":
-		return errors.New("endpoint: nothing may stand behind the host and the path")
+		return errors.New("endpoint: nothing may follow the host and the path")
 	}
 	return nil
 }

@@ -41,8 +41,8 @@ func TestURLs(t *testing.T) {
 
 func TestURLsThatAreRefused(t *testing.T) {
 	for raw, says := range map[string]string{
-		"s3://b":                                            "no name of a bucket",
-		"s3://Bucket":                                       "no name of a bucket",
+		"s3://b":                                            "not a valid bucket name",
+		"s3://Bucket":                                       "not a valid bucket name",
 		"s3://bucket/a//b":                                  "prefix",
 		"s3://bucket/ä":                                     "prefix",
 		"s3://key:secret@bucket":                            "credentials",
@@ -53,14 +53,14 @@ func TestURLsThatAreRefused(t *testing.T) {
 		"s3://bucket?endpoint=https://key:hunter2%252@host": "credentials",
 		"s3://bucket?endpoint=https://key:hunter2%2F2@host": "credentials",
 		"s3://bucket?endpoint=https://key:hunter2":          "want https://",
-		"s3://bucket?endpoint=https://host%3Ft=hunter2":     "nothing may stand behind",
+		"s3://bucket?endpoint=https://host%3Ft=hunter2":     "nothing may follow",
 		"s3://bucket?endpont=http://host":                   `did you mean "endpoint"`,
 		"s3://bucket?pathstyle=true":                        `did you mean "path-style"`,
 		"s3://bucket?path-style=maybe":                      "path-style",
 		"s3://bucket?region=a&region=b":                     "region is set 2 times",
-		"s3://bucket?region=":                               "set to nothing",
+		"s3://bucket?region=":                               "region is empty",
 		"s3://bucket?endpoint=host:9000":                    "want https://",
-		"s3://bucket?endpoint=https://host%3Fa=b":           "nothing may stand behind",
+		"s3://bucket?endpoint=https://host%3Fa=b":           "nothing may follow",
 		"s3://bucket?sse=rot13":                             "AES256",
 		"s3://bucket?sse-kms-key-id=x":                      "sse=aws:kms",
 		"s3://bucket?idle-timeout=fast":                     "idle-timeout",

@@ -131,7 +131,8 @@ func (e *answer) Error() string {
 	case e.own != "" && errors.As(e.err, &said):
 		return fmt.Sprintf("%s (code %s, status %d)", said.ErrorMessage(), e.own, status)
 	case status == http.StatusRequestEntityTooLarge && errors.As(e.err, &got):
-		return fmt.Sprintf("%.60q answers with status %d: the object is too large", cmp.Or(got.Response.Header.Get("Server"), "the server"), status)
+		return fmt.Sprintf("%.60q responded with status %d: the object is too large",
+			cmp.Or(got.Response.Header.Get("Server"), "the server"), status)
 	case errors.As(e.err, &said) && said.ErrorMessage() != "" && errors.As(e.err, &known):
 		return fmt.Sprintf("%s (status %d, request %s, host %s)", said.ErrorMessage(), status, known.ServiceRequestID(), known.ServiceHostID())
 	case errors.As(e.err, &unsent):

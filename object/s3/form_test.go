@@ -43,7 +43,7 @@ func TestProbesOfServersThatDiffer(t *testing.T) {
 		"no checksums":               {func(f *fake) { f.noChecksums = true }, "checksum", "read back"},
 		"neither":                    {func(f *fake) { f.bareTags, f.noChecksums = true, true }, "checksum", "read back"},
 		"one put in a second":        {func(f *fake) { f.onceASecond = true }, "", ""},
-		"conditions before the body": {func(f *fake) { f.early = true }, "if absent", "sent at once"},
+		"conditions before the body": {func(f *fake) { f.early = true }, "if absent", "concurrent PUTs"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFake()

@@ -17,11 +17,11 @@ func TestALimitIsNamed(t *testing.T) {
 		status     int
 		body, says string
 	}{
-		{413, page, `"nginx/1.26" answers with status 413: the object is too large`},
+		{413, page, `"nginx/1.26" responded with status 413: the object is too large`},
 		{413, "", "client_max_body_size"},
-		{400, "<Error><Code>EntityTooLarge</Code></Error>", "takes only small objects"},
+		{400, "<Error><Code>EntityTooLarge</Code></Error>", "accepts only small objects"},
 		{403, "<Error><Code>QuotaExceeded</Code></Error>", "raise its quota"},
-		{507, "", "the bucket has no room"},
+		{507, "", "the bucket is full"},
 	} {
 		st, _ := open(t, s3.Config{}, func(*http.Request) (*http.Response, error) {
 			return response(row.status, row.body, "Server", "nginx/1.26"), nil

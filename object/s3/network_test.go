@@ -167,7 +167,7 @@ func TestPutsThatMeetAtTheServer(t *testing.T) {
 				t.Fatal(err)
 			}
 			p, err := object.ProbeStore(t.Context(), st, "probe")
-			if err != nil || p.IfAbsent || !strings.Contains(p.Advice, "4 of 4 puts") {
+			if err != nil || p.IfAbsent || !strings.Contains(p.Advice, "4 of 4 concurrent PUTs") {
 				t.Errorf("HTTP/2 is %v: %v, %v", http2, p, err)
 			}
 		})

@@ -261,9 +261,9 @@ func rangeHeader(r object.Range) string {
 func answeredRange(key string, r object.Range, n int64, header string) (size int64, err error) {
 	var first, last int64
 	if _, scanErr := fmt.Sscanf(header, "bytes %d-%d/%d", &first, &last, &size); scanErr != nil {
-		err = fmt.Errorf("a part was asked for and %q was answered", header)
+		err = fmt.Errorf("a range was requested, but the response has %q", header)
 	} else if want, withinErr := r.Within(key, size); withinErr != nil || first != r.Off || last-first+1 != n || n != want {
-		err = fmt.Errorf("%s was asked for, and %d bytes, %q, were answered", rangeHeader(r), n, header)
+		err = fmt.Errorf("%s was requested, but the response has %d bytes, %q", rangeHeader(r), n, header)
 	}
 	if err != nil {
 		err = &object.Error{Op: "get", Key: key, Kind: object.ErrUnavailable, Err: err}
@@ -354,7 +354,7 @@ func (s *Store) page(ctx context.Context, in *s3.ListObjectsV2Input, prefix stri
 		return nil, w.failed("list", prefix, err, object.PutOptions{})
 	}
 	if aws.ToBool(page.IsTruncated) && aws.ToString(page.NextContinuationToken) == "" {
-		err := errors.New("the list goes on, and the server does not say where")
+		err := errors.New("the listing is truncated, but has no continuation token")
 		return nil, &object.Error{Op: "list", Key: prefix, Kind: object.ErrUnavailable, Err: err}
 	}
 	return page, nil

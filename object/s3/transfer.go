@@ -39,7 +39,7 @@ func transport(client aws.HTTPClient) http.RoundTripper {
 }
 
 // errIdle ends a request in which nothing moves.
-var errIdle = errors.New("nothing moved")
+var errIdle = errors.New("no data was transferred")
 
 // watcher ends a request when nothing has moved for a while. A deadline for the whole would either cut off large bodies
 // or let a dead connection be waited for as long as the largest may take.
@@ -117,7 +117,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	if err == nil || err == io.EOF {
 		err = io.ErrUnexpectedEOF
 	}
-	u.err = fmt.Errorf("read what is to be put: %w", err)
+	u.err = fmt.Errorf("read the data to upload: %w", err)
 	return n, u.err
 }
 

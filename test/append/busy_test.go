@@ -126,7 +126,8 @@ func TestAppendsAreToldWhyNothingIsCut(t *testing.T) {
 			_, err = st.Append(kit.Ctx, b)
 		}
 		var full *aof.FullError
-		if !errors.As(err, &full) || !strings.Contains(err.Error(), "wait to be compressed") || !strings.Contains(err.Error(), "budget of 1.0 MiB") {
+		if !errors.As(err, &full) || !strings.Contains(err.Error(), "waiting to be compressed") ||
+			!strings.Contains(err.Error(), "budget of 1.0 MiB") {
 			t.Errorf("%v", err)
 		}
 		for seq := aof.Seq(1); seq < st.Bounds().Next; seq += 7 {

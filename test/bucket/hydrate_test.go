@@ -358,7 +358,7 @@ func TestHydrationStaysWithinTheBudget(t *testing.T) {
 		kit.Expect(t, "hydrate all", st.Hydrate(kit.Ctx, aof.HydrateOptions{}), aof.ErrFull)
 		var full *aof.FullError
 		if err := st.TryHydrate(aof.HydrateOptions{}); !errors.As(err, &full) || full.Budget != o.WarmBudget ||
-			!strings.Contains(err.Error(), "take a smaller range, or raise WarmBudget") {
+			!strings.Contains(err.Error(), "use a smaller range, or raise WarmBudget") {
 			t.Errorf("%v", err)
 		}
 		for i, p := range packs[:12] {

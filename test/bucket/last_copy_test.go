@@ -379,7 +379,7 @@ func TestAPackThatCannotBeAskedForKeepsNoOtherHere(t *testing.T) {
 			evictMore(t, s, st, 10)
 			rep, err := s.Evict(kit.Ctx)
 			if err != nil || rep.Packs == 0 || len(rep.Kept) != 1 || rep.Kept[0].ID != p.ID ||
-				rep.Kept[0].Why != "the bucket did not answer whether it has it" {
+				rep.Kept[0].Why != "the bucket did not confirm that it has the pack" {
 				t.Errorf("%s: evict: %+v, %v", kind, rep, err)
 			}
 			bucket.SetScript(nil)

@@ -349,7 +349,7 @@ func TestAMergedPackThatIsDamagedBeforeItsUpload(t *testing.T) {
 			d.FlipBit(path, 4000)
 		}
 		s := d.Open(kit.Cold(bucket))
-		kit.ExpectSays(t, "upload", s.Upload(kit.Ctx), aof.ErrCorrupt, "a restore brings them back")
+		kit.ExpectSays(t, "upload", s.Upload(kit.Ctx), aof.ErrCorrupt, "a restore recovers them")
 		expectRestored(t, kit.Cold(bucket), last)
 	})
 }

@@ -153,7 +153,7 @@ func TestTheSnapshotBeforeIsRestored(t *testing.T) {
 			d = aoftest.NewDisk(t)
 			ro := aof.RestoreOptions{FS: d.Options(nil).FS}
 			_, err := aof.Restore(kit.Ctx, d.Path(), bucket, &ro)
-			if !errors.Is(err, aof.ErrCorrupt) || !strings.Contains(err.Error(), "takes the one before") {
+			if !errors.Is(err, aof.ErrCorrupt) || !strings.Contains(err.Error(), "uses the previous one") {
 				t.Fatalf("%s: %v", name, err)
 			}
 			ro.Incomplete = true

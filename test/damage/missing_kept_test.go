@@ -121,7 +121,8 @@ func TestAnEventTellsWhatIsGivenUp(t *testing.T) {
 		_, s, _, path, _ := withoutOne(t)
 		var told atomic.Pointer[aof.CorruptError]
 		defer s.OnEvent(func(e aof.Event) {
-			if c, is := errors.AsType[*aof.CorruptError](e.Err); is && e.Kind == aof.EventDamage && strings.Contains(e.Detail, "given up") {
+			if c, is := errors.AsType[*aof.CorruptError](e.Err); is && e.Kind == aof.EventDamage &&
+				strings.Contains(e.Detail, "marked as lost") {
 				told.Store(c)
 			}
 		})()

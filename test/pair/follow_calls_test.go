@@ -104,7 +104,7 @@ func TestEachCallOnAFollowerAnswersOrWaitsForTheTurn(t *testing.T) {
 			case waits != slices.Contains(waitForTurn, name):
 				t.Errorf("%s: got %v; see waitForTurn, and follow_calls.go", name, err)
 			case name == "Store.Backup", name == "Store.BackupArchive":
-				kit.ExpectSays(t, name, err, aof.ErrInvalid, "machine that leads")
+				kit.ExpectSays(t, name, err, aof.ErrInvalid, "on the leader")
 			case name == "Store.Take":
 				kit.Expect(t, name, err, aof.ErrFenced)
 			case !waits:

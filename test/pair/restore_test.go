@@ -29,7 +29,7 @@ func TestARestoreRefusesALiveLeader(t *testing.T) {
 		a, _ := w.pair()
 		dir := filepath.Join(w.TempDir(), "new")
 		_, err := aof.Restore(w.Context(), dir, w.bucket, &aof.RestoreOptions{RespectLease: true})
-		kit.ExpectSays(w.T, "restore", err, aof.ErrFenced, "a leads and is renewing its lease")
+		kit.ExpectSays(w.T, "restore", err, aof.ErrFenced, "a is the leader and is renewing its lease")
 		if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 			w.Errorf("the refused restore has created its directory: %v", err)
 		}
@@ -74,7 +74,7 @@ func TestARestoreLeavesTheFailoverToTheFollower(t *testing.T) {
 		a.dies()
 		pass(3 * looks)
 		_, err := w.machine("c").restore(false)
-		kit.ExpectSays(w.T, "restore", err, aof.ErrFenced, "b leads")
+		kit.ExpectSays(w.T, "restore", err, aof.ErrFenced, "b is the leader")
 		b.leads(term).append(aof.AckBucket, "two").has("one", "two")
 	})
 }
@@ -96,7 +96,7 @@ func TestARestoreDoesNotFenceALeaderThatRenewsAtTheLastMoment(t *testing.T) {
 			return do()
 		})
 		_, err := c.restore(false)
-		kit.ExpectSays(w.T, "restore", err, aof.ErrFenced, "a leads")
+		kit.ExpectSays(w.T, "restore", err, aof.ErrFenced, "a is the leader")
 		a.append(aof.AckBucket, "two").has("one", "two")
 	})
 }

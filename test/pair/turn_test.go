@@ -17,7 +17,8 @@ import (
 func TestAFollowerTakesOverWhenTheLeaderHasClosed(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a, b := w.pair()
-		if e := b.told(aof.EventWaiting); len(e) != 1 || !strings.Contains(e[0].Detail, "a leads") || e[0].Err != nil {
+		if e := b.told(aof.EventWaiting); len(e) != 1 ||
+			!strings.Contains(e[0].Detail, "a is the leader") || e[0].Err != nil {
 			w.Errorf("b has said %+v", e)
 		}
 		changed := a.append(aof.AckDurable, "two").append(aof.AckAccepted, "three").store.Turn().Changed
@@ -98,7 +99,7 @@ func TestALeaseIsNotGivenBackWhileTheBucketLacksRecords(t *testing.T) {
 			w.Fatal(err)
 		}
 		w.bucket.SetScript(nil)
-		says := func(e aof.Event) bool { return strings.Contains(e.Err.Error(), "not given back") }
+		says := func(e aof.Event) bool { return strings.Contains(e.Err.Error(), "not released") }
 		if !slices.ContainsFunc(a.told(aof.EventFailed), says) {
 			w.Errorf("a has said %+v", a.told(aof.EventFailed))
 		}

@@ -323,7 +323,7 @@ func TestWhatRemainsIsSaidInOneSentence(t *testing.T) {
 		},
 		"may still be in 2 objects: closed": {Objects: []string{"x", "y"}, Err: errors.New("closed")},
 	} {
-		if got := left.Error(); got != "aof: records that are to be forgotten "+want {
+		if got := left.Error(); got != "aof: records that are to be erased "+want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -87,7 +87,7 @@ func TestADamagedPackStopsItsStreamUntilItIsTrimmed(t *testing.T) {
 		till.disk.FlipBit(till.store.Packs()[0].Path, 8*60)
 		till.disk.ExpectDamage()
 		run := till.keepSending(centre, aofclient.SendOptions{})
-		kit.ExpectSays(t, "the stop", run.progress().Stopped[0].Err, aof.ErrCorrupt, "mend or trim")
+		kit.ExpectSays(t, "the stop", run.progress().Stopped[0].Err, aof.ErrCorrupt, "repair or trim")
 		check(t, till.stream("a").TrimBefore(t.Context(), 3))
 		pass(6 * time.Minute)
 		centre.has("a", "3")

@@ -266,7 +266,7 @@ func TestASenderPausesWhileTheServerKeepsChanging(t *testing.T) {
 		})
 		r := till.add("a", "1").keepSending(centre, aofclient.SendOptions{})
 		pass(time.Minute)
-		kit.ExpectSays(t, "why", r.progress().Err, aof.ErrMismatch, "not the one that answered before")
+		kit.ExpectSays(t, "why", r.progress().Err, aof.ErrMismatch, "not the one that responded before")
 	})
 }
 

@@ -267,14 +267,14 @@ func TestRecordsDoNotGoRoundInACircle(t *testing.T) {
 				for _, n := range ring {
 					n.has("*", "1 2 o")
 				}
-				kit.ExpectSays(t, "stopped", last.progress().Stopped[0].Err, aof.ErrInvalid, "circle")
+				kit.ExpectSays(t, "stopped", last.progress().Stopped[0].Err, aof.ErrInvalid, "create a loop")
 			})
 		}
 	}
 }
 
 func TestAServerThatIsTooOldOrWantsATokenEndsTheCall(t *testing.T) {
-	for kind, says := range map[string]string{"no-route": "too old", "token": "wants a token"} {
+	for kind, says := range map[string]string{"no-route": "too old", "token": "requires a token"} {
 		between(t, func(t *testing.T, till, centre *node) {
 			centre.setLine(func(r *http.Request, _ func() *http.Response) (*http.Response, error) {
 				res := answer(http.StatusNotFound, "application/problem+json", `{"kind":"`+kind+`"}`)

@@ -131,7 +131,8 @@ func (s *aofStore) event(e aof.Event) {
 	if e.Kind == aof.EventErased {
 		s.erased = append(s.erased, e.Pack)
 	}
-	if e.Kind == aof.EventFailed && e.Pack == 0 && errors.Is(e.Err, fsys.ErrNoSpace) && strings.HasPrefix(e.Err.Error(), "cut ") {
+	if e.Kind == aof.EventFailed && e.Pack == 0 && errors.Is(e.Err, fsys.ErrNoSpace) &&
+		strings.HasPrefix(e.Err.Error(), "compress ") {
 		s.events = append(s.events, "cut: no room")
 	}
 }

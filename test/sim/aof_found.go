@@ -11,13 +11,13 @@ import (
 // told are the ways through recovery that a store tells of in a sentence, by
 // words of that sentence.
 var told = []struct{ branch, words string }{
-	{"several claimants", "say that they follow file"},
-	{"prepared file kept", "was prepared by the last life and is used"},
-	{"leftover recycled", "was prepared and not taken, or given up"},
-	{"recycled file collected", "was decided to be recycled"},
+	{"several claimants", "claim to follow file"},
+	{"prepared file kept", "was prepared by the previous run and is used"},
+	{"leftover recycled", "was prepared but never used, or was abandoned"},
+	{"recycled file collected", "was recycled or abandoned"},
 	{"cut record", "a frame was begun and its records do not all verify"},
-	{"successor after poison", "were given up after a failed write or sync"},
-	{"undecided footer", "has its footer and no decision says so"},
+	{"successor after poison", "were abandoned after a failed write or fsync"},
+	{"undecided footer", "has its footer but is not recorded as sealed"},
 	{"undecided footer, torn index", "has a footer and its run index does not verify"},
 	{"decisions from a sealed file", "alone, without its records"},
 	{"torn slot of current", "this slot does not verify"},
@@ -31,8 +31,8 @@ var told = []struct{ branch, words string }{
 	{"damage: short file", "the file is too short"},
 	{"damage: footer", "the footer does not verify"},
 	{"damage: size of a sealed file", "bytes and should have"},
-	{"missing hot file read from its pack", "its records are read from the pack they lie in too"},
-	{"missing pack beside its hot file", "its records lie in hot file"},
+	{"missing hot file read from its pack", "its records are read from their pack"},
+	{"missing pack beside its hot file", "its records are in journal file"},
 	{"damage: missing pack", "the pack is missing"},
 	{"damage: short pack", "the file has"},
 }

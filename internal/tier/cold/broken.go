@@ -14,8 +14,8 @@ import (
 // restored.
 
 // headWayOut is what to do about a damaged head.
-const headWayOut = "if the bucket keeps former versions of objects, put the newest that is whole in its place; " +
-	"or remove this object, and have the store write it anew with `aof upload --adopt` or AdoptBucket"
+const headWayOut = "if the bucket keeps former versions of objects, restore the newest intact one; " +
+	"or remove this object, and have the store rewrite it with `aof upload --adopt` or AdoptBucket"
 
 // IsHead reports whether a key is that of the head.
 func IsHead(key string) bool { return key == headKey }

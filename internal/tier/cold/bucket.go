@@ -29,22 +29,22 @@ var maxSnapshotBytes int64 = 1 << 30
 
 var (
 	// ErrNoHead says that nothing was ever shipped to the bucket, or that the bucket was emptied.
-	ErrNoHead = errors.New("the bucket has no head")
+	ErrNoHead = errors.New("the bucket has no manifest")
 	// ErrOtherStore says that the bucket is another store's.
 	ErrOtherStore = errors.New("the bucket belongs to another store")
 	// ErrFenced says that another life has taken the bucket: this life may not change it any more.
-	ErrFenced = errors.New("another life of the store has taken the bucket")
+	ErrFenced = errors.New("another instance of the store has claimed the bucket")
 	// ErrDamaged says that an object is not what was written.
 	ErrDamaged = errors.New("damaged")
 	// ErrNotTaken says that the bucket is not this life's yet.
-	ErrNotTaken = errors.New("the bucket has not been taken")
+	ErrNotTaken = errors.New("the bucket has not been claimed")
 	// ErrWantsSnapshot says that these decisions cannot be shipped alone: they are too many, or do not follow what
 	// was shipped. Nothing happened; a snapshot has to be shipped.
-	ErrWantsSnapshot = errors.New("a snapshot has to be shipped")
+	ErrWantsSnapshot = errors.New("a snapshot has to be uploaded")
 
-	errMarked = errors.New("it was deleted, and the server takes it for existing all the same")
+	errMarked = errors.New("it was deleted, but the server still treats it as existing")
 	// errMoved says that the bucket has another head than expected, from which this life may go on.
-	errMoved = errors.New("an earlier head came late")
+	errMoved = errors.New("an earlier manifest arrived late")
 )
 
 // Bucket is the head of a bucket and the snapshots it refers to. Claim, Take, TakeOver, Holds, HasSnapshot,
@@ -150,7 +150,7 @@ func (b *Bucket) lookOnce(ctx context.Context) (Head, string, error) {
 	case errors.Is(err, object.ErrRange), errors.Is(err, object.ErrChecksum):
 		return Head{}, "", fmt.Errorf("%q: %w: %w; %s", headKey, ErrDamaged, err, headWayOut)
 	case err != nil:
-		return Head{}, "", fmt.Errorf("read the head of the bucket: %w", err)
+		return Head{}, "", fmt.Errorf("read the bucket's manifest: %w", err)
 	}
 	h, err := DecodeHead(raw)
 	if errors.Is(err, ErrMalformed) {
@@ -176,7 +176,7 @@ func (b *Bucket) readSnapshot(ctx context.Context, ref SnapshotRef) ([]byte, err
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", ref.SnapshotKey, err)
 	case int64(len(raw)) != ref.Size || object.Checksum(raw) != ref.Checksum:
-		return nil, fmt.Errorf("%s: %w: these are not the %d bytes that were shipped", ref.SnapshotKey, ErrDamaged, ref.Size)
+		return nil, fmt.Errorf("%s: %w: these are not the %d bytes that were uploaded", ref.SnapshotKey, ErrDamaged, ref.Size)
 	}
 	return raw, nil
 }
@@ -266,7 +266,7 @@ func (b *Bucket) land(ctx context.Context, next Head) error {
 		b.adopt(next, info.Version)
 		return nil
 	case object.Refused(err) && !errors.Is(err, object.ErrExists) && !errors.Is(err, object.ErrChanged):
-		return fmt.Errorf("write the head of the bucket: %w", err)
+		return fmt.Errorf("write the bucket's manifest: %w", err)
 	}
 	return b.resolve(ctx, next.Serial, err)
 }
@@ -276,18 +276,19 @@ func (b *Bucket) resolve(ctx context.Context, serial uint64, put error) error {
 	h, version, err := b.look(ctx)
 	switch {
 	case errors.Is(err, ErrNoHead) && errors.Is(put, object.ErrExists):
-		return fmt.Errorf("write the head of the bucket: %w", &object.Error{Op: "put", Key: headKey, Kind: object.ErrExists, Code: object.CodeMarked, Err: errMarked})
+		return fmt.Errorf("write the bucket's manifest: %w",
+			&object.Error{Op: "put", Key: headKey, Kind: object.ErrExists, Code: object.CodeMarked, Err: errMarked})
 	case errors.Is(err, ErrNoHead) && b.version == "":
-		return fmt.Errorf("write the head of the bucket: %w", put)
+		return fmt.Errorf("write the bucket's manifest: %w", put)
 	case err != nil:
-		return fmt.Errorf("write the head of the bucket: %w; and look at it: %w", put, err)
+		return fmt.Errorf("write the bucket's manifest: %w; and read it back: %w", put, err)
 	case h.Taker == b.taker && h.Serial == serial:
 		b.adopt(h, version)
 		return nil
 	case version == b.version && object.Refused(put): // the condition holds, so another try may pass
-		return fmt.Errorf("write the head of the bucket: %w: %w", object.ErrUnavailable, put)
+		return fmt.Errorf("write the bucket's manifest: %w: %w", object.ErrUnavailable, put)
 	case version == b.version:
-		return fmt.Errorf("write the head of the bucket: %w", put)
+		return fmt.Errorf("write the bucket's manifest: %w", put)
 	case h.Taker == b.taker:
 		b.adopt(h, version)
 		return errMoved
@@ -295,7 +296,7 @@ func (b *Bucket) resolve(ctx context.Context, serial uint64, put error) error {
 		return b.deposed(&h, b.head.Claim)
 	}
 	if b.force && !object.Refused(put) { // the bucket may have been this life's in between
-		return b.fence(fmt.Sprintf("it is under claim %016x, which was taken at the same time as this was tried", h.Claim))
+		return b.fence(fmt.Sprintf("it has fencing token %016x, which was issued during this attempt", h.Claim))
 	}
 	if err := b.mayFollow(&h); err != nil {
 		return err
@@ -357,7 +358,7 @@ func (b *Bucket) ShipDecisions(ctx context.Context, first uint64, decisions [][]
 		}
 		shipped := b.head.LastSeq()
 		if first > shipped+1 {
-			return fmt.Errorf("%w: decisions from %d on do not follow %d", ErrWantsSnapshot, first, shipped)
+			return fmt.Errorf("%w: metadata changes from %d on do not follow %d", ErrWantsSnapshot, first, shipped)
 		}
 		if known := shipped + 1 - first; known >= uint64(len(decisions)) {
 			return nil
@@ -365,7 +366,7 @@ func (b *Bucket) ShipDecisions(ctx context.Context, first uint64, decisions [][]
 			return err
 		}
 	}
-	return fmt.Errorf("ship decisions: %w", errMoved)
+	return fmt.Errorf("checkpoint to the bucket: %w", errMoved)
 }
 
 func (b *Bucket) shipInline(ctx context.Context, decisions [][]byte) error {
@@ -378,7 +379,8 @@ func (b *Bucket) shipInline(ctx context.Context, decisions [][]byte) error {
 	}
 	next.Reach, next.Chain = b.reach, b.chain
 	if n := next.inlineBytes(); n > MaxInlineBytes {
-		return fmt.Errorf("%w: decisions of %d bytes, at most %d go without", ErrWantsSnapshot, n, MaxInlineBytes)
+		return fmt.Errorf("%w: metadata changes of %d bytes exceed the limit of %d without one",
+			ErrWantsSnapshot, n, MaxInlineBytes)
 	}
 	if err := b.land(ctx, next); err != nil {
 		return err
@@ -394,7 +396,8 @@ func (b *Bucket) ShipSnapshot(ctx context.Context, seq uint64, snapshot []byte) 
 		return err
 	}
 	if seq < b.head.Snapshot.Seq || seq == 0 || len(snapshot) == 0 {
-		return fmt.Errorf("a snapshot of %d bytes up to decision %d cannot be shipped behind one up to %d", len(snapshot), seq, b.head.Snapshot.Seq)
+		return fmt.Errorf("a snapshot of %d bytes up to metadata change %d cannot be uploaded after one up to %d",
+			len(snapshot), seq, b.head.Snapshot.Seq)
 	}
 	if err := b.finish(ctx); err != nil {
 		return err
@@ -419,7 +422,7 @@ func (b *Bucket) ShipSnapshot(ctx context.Context, seq uint64, snapshot []byte) 
 			return err
 		}
 	}
-	return fmt.Errorf("ship %s: %w", ref.SnapshotKey, errMoved)
+	return fmt.Errorf("upload %s: %w", ref.SnapshotKey, errMoved)
 }
 
 // finish lists as old the snapshot that an earlier try may have put and that no head refers to. So there is never more
@@ -433,7 +436,7 @@ func (b *Bucket) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	return fmt.Errorf("give up an unfinished snapshot: %w", errMoved)
+	return fmt.Errorf("abandon an unfinished snapshot: %w", errMoved)
 }
 
 // renewed is the head with ref as its snapshot.
@@ -458,7 +461,7 @@ func (b *Bucket) renewed(ref SnapshotRef) Head {
 // deleted before a head has listed it.
 func (b *Bucket) putSnapshot(ctx context.Context, ref SnapshotRef, snapshot []byte) error {
 	if ref.Size > maxSnapshotBytes {
-		return fmt.Errorf("put %s: the catalog takes %d bytes, and a restore reads at most %d: delete or trim streams",
+		return fmt.Errorf("upload %s: the catalog takes %d bytes, and a restore reads at most %d: delete or trim streams",
 			ref.SnapshotKey, ref.Size, maxSnapshotBytes)
 	}
 	body := object.Bytes(snapshot)
@@ -466,7 +469,7 @@ func (b *Bucket) putSnapshot(ctx context.Context, ref SnapshotRef, snapshot []by
 	for range maxTries {
 		_, put := b.objects.Put(ctx, ref.String(), body, object.PutOptions{IfAbsent: true})
 		if put != nil && object.Refused(put) && !errors.Is(put, object.ErrExists) {
-			return fmt.Errorf("put %s: %w", ref.SnapshotKey, put)
+			return fmt.Errorf("upload %s: %w", ref.SnapshotKey, put)
 		}
 		info, look := b.objects.Head(ctx, ref.String())
 		switch {
@@ -476,11 +479,11 @@ func (b *Bucket) putSnapshot(ctx context.Context, ref SnapshotRef, snapshot []by
 			_, err := b.ReadSnapshot(ctx, ref)
 			return err
 		case look == nil:
-			return fmt.Errorf("put %s: %w: the bucket has %d other bytes there", ref.SnapshotKey, ErrDamaged, info.Size)
+			return fmt.Errorf("upload %s: %w: the bucket has %d other bytes there", ref.SnapshotKey, ErrDamaged, info.Size)
 		case !errors.Is(look, object.ErrNotFound):
-			return fmt.Errorf("put %s: %w", ref.SnapshotKey, errors.Join(put, look))
+			return fmt.Errorf("upload %s: %w", ref.SnapshotKey, errors.Join(put, look))
 		}
 		err = errors.Join(put, look)
 	}
-	return fmt.Errorf("put %s: %w", ref.SnapshotKey, err)
+	return fmt.Errorf("upload %s: %w", ref.SnapshotKey, err)
 }

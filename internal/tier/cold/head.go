@@ -266,7 +266,7 @@ func (c Chain) encode(dst []byte) []byte {
 // DecodeHead is the inverse of Encode. The head keeps nothing of b. The error is ErrMalformed or ErrVersion.
 func DecodeHead(b []byte) (Head, error) {
 	if err := checkHeadEnvelope(b); err != nil {
-		return Head{}, fmt.Errorf("head: %w", err)
+		return Head{}, fmt.Errorf("manifest: %w", err)
 	}
 	le := binary.LittleEndian
 	h := Head{
@@ -305,7 +305,7 @@ func DecodeHead(b []byte) (Head, error) {
 		why = h.malformed()
 	}
 	if why != "" {
-		return Head{}, fmt.Errorf("head: %w: %s", ErrMalformed, why)
+		return Head{}, fmt.Errorf("manifest: %w: %s", ErrMalformed, why)
 	}
 	return h, nil
 }
@@ -314,7 +314,7 @@ func DecodeHead(b []byte) (Head, error) {
 // newer version.
 func checkHeadEnvelope(b []byte) error {
 	if len(b) < headBodyAt+headCRCBytes || string(b[:len(headMagic)]) != headMagic {
-		return fmt.Errorf("%w: not the head of a bucket", ErrMalformed)
+		return fmt.Errorf("%w: not the manifest of a bucket", ErrMalformed)
 	}
 	le := binary.LittleEndian
 	end := len(b) - headCRCBytes

@@ -18,7 +18,7 @@ type Missing struct {
 type MissingError struct{ Objects []Missing }
 
 func (e *MissingError) Error() string {
-	return fmt.Sprintf("the bucket lacks %d objects that lie nowhere else", len(e.Objects))
+	return fmt.Sprintf("the bucket lacks %d objects that exist nowhere else", len(e.Objects))
 }
 
 // Absent returns the packs that have no object in the bucket, or one of another size. It lists them, a thousand with

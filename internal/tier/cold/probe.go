@@ -192,7 +192,7 @@ type probing struct {
 	silent bool // the last delete got no response
 }
 
-const dropped = "deletes get no answer: look for what drops DELETE requests between this machine and the store"
+const dropped = "deletes get no response: check whether a proxy or firewall drops DELETE requests"
 
 // Delete implements object.Store.
 func (s *probing) Delete(ctx context.Context, key string) error {

@@ -112,7 +112,7 @@ func TestAProbeWarnsIfADeletedObjectCanNeverBePutAgain(t *testing.T) {
 		m := objecttest.NewMemory()
 		m.Behave(objecttest.Server{MarksCount: true})
 		found, err := open(t, &quirky{Memory: m, quirk: "needs conditions"}, Config{}).Probe(t.Context())
-		if err != nil || !strings.Contains(found, "puts without a condition") {
+		if err != nil || !strings.Contains(found, "unconditional PUTs") {
 			t.Errorf("%q, %v", found, err)
 		}
 	})

@@ -205,7 +205,8 @@ func (r *remote) admit() (a admission, err error) {
 	case !h.Down:
 		return a, nil
 	case r.mu.inTrial || time.Now().Before(h.Next):
-		return a, fmt.Errorf("%w: it has not answered since %s: %w", ErrUnavailable, h.Since.UTC().Format(time.RFC3339), h.Err)
+		return a, fmt.Errorf("%w: it has not responded since %s: %w",
+			ErrUnavailable, h.Since.UTC().Format(time.RFC3339), h.Err)
 	}
 	r.mu.inTrial, a.trial = true, true
 	return a, nil
@@ -319,7 +320,7 @@ func (r *remote) get(ctx context.Context, key string, b []byte, off int64) (n in
 		case ends && info.Size <= off:
 			return 0, info.Size, nil
 		}
-		err = fmt.Errorf("%s: %w: a head finds what a get does not", key, ErrUnavailable)
+		err = fmt.Errorf("%s: %w: HEAD finds the object, but GET does not", key, ErrUnavailable)
 		if err = r.again(ctx, &turn, err); err != nil {
 			return 0, 0, err
 		}

@@ -17,7 +17,7 @@ import (
 
 // ErrAlive says that the head is no longer the one that was to be replaced: its owner has put it again, or another
 // machine has taken over.
-var ErrAlive = fmt.Errorf("%w: the head has changed since it was last seen", ErrFenced)
+var ErrAlive = fmt.Errorf("%w: the manifest has changed since it was last seen", ErrFenced)
 
 // Tenancy is the terms on which a life holds the bucket. The zero Tenancy has no lease.
 type Tenancy struct {
@@ -154,7 +154,7 @@ func (b *Bucket) promptly(ctx context.Context, request func(context.Context) err
 	defer cancel()
 	err := request(limited)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		return fmt.Errorf("%w: no answer within %v, which is half of the lease", object.ErrUnavailable, within)
+		return fmt.Errorf("%w: no response within %v, which is half of the lease", object.ErrUnavailable, within)
 	}
 	return err
 }
@@ -222,7 +222,7 @@ func (b *Bucket) putOnceMore(ctx context.Context, givenBack bool) error {
 	h, version, err := b.look(ctx)
 	switch {
 	case err != nil:
-		return fmt.Errorf("renew the lease: %w; and look at the head: %w", put, err)
+		return fmt.Errorf("renew the lease: %w; and read the manifest: %w", put, err)
 	case h.Serial <= w.head.Serial && version != w.version && errors.Is(put, object.ErrChanged) && h.renews(&w.head):
 		// The head is still this life's, under another version: the server or a person has rewritten the object.
 		w.landed(&w.head, version)
@@ -240,7 +240,7 @@ func (b *Bucket) putOnceMore(ctx context.Context, givenBack bool) error {
 
 // deposed fences this life, which took the bucket with claim and has found the head h of another life there.
 func (b *Bucket) deposed(h *Head, claim uint64) error {
-	err := b.fence(fmt.Sprintf("it is under claim %016x, and this life took it with %016x", h.Claim, claim))
+	err := b.fence(fmt.Sprintf("it has fencing token %016x, and this instance claimed it with %016x", h.Claim, claim))
 	if b.tenancy.Deposed != nil {
 		b.tenancy.Deposed(h.Lease)
 	}

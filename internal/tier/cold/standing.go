@@ -38,16 +38,18 @@ func (s *Standing) strange(h *Head) (why string) {
 	at := slices.IndexFunc(s.Terms, func(t Term) bool { return t.Claim == h.Claim })
 	switch {
 	case s.Parted:
-		return "this directory is a backup, and the bucket is that of the original"
+		return "this directory is a backup, and the bucket is the original's"
 	case at >= 0 && h.LastSeq() < s.Terms[at].End:
 		return ""
 	case at >= 0:
-		return fmt.Sprintf("it knows decisions up to %d of the life with claim %016x, and this directory those up to %d, so the directory is an older copy",
+		return fmt.Sprintf("it has metadata changes up to %d under fencing token %016x, and this directory only up to %d, "+
+			"so the directory is an older copy",
 			h.LastSeq(), h.Claim, s.Terms[at].End-1)
 	case len(s.Terms) > 0 && turn(h.Claim) < turn(s.Terms[0].Claim):
-		return fmt.Sprintf("it is under claim %016x, from before those this directory knows of (from %016x on), so the bucket is an older copy", h.Claim, s.Terms[0].Claim)
+		return fmt.Sprintf("its fencing token %016x predates those that this directory knows (from %016x on), "+
+			"so the bucket is an older copy", h.Claim, s.Terms[0].Claim)
 	}
-	return fmt.Sprintf("it is under claim %016x, of which this directory does not know", h.Claim)
+	return fmt.Sprintf("it has fencing token %016x, which this directory does not know", h.Claim)
 }
 
 // Knows reports whether a life of this directory has decided a claim.
@@ -77,7 +79,8 @@ func (b *Bucket) mayBegin(missing error) error {
 		return fmt.Errorf("%w: %d packs of this store were uploaded, but the bucket is not there; check its name, and that it is mounted: %v",
 			ErrUnavailable, b.known.Uploaded, missing) //nolint:errorlint // else it would be taken for a bucket without a head
 	}
-	return fmt.Errorf("%d packs of this store were uploaded, but %w. If that object alone was lost, `aof upload --adopt` or AdoptBucket writes it anew", b.known.Uploaded, missing)
+	return fmt.Errorf("%d packs of this store were uploaded, but %w. If that object alone was lost, "+
+		"`aof upload --adopt` or AdoptBucket rewrites it", b.known.Uploaded, missing)
 }
 
 // mayFollow says why this life may not take over a head that another life wrote.
@@ -89,7 +92,8 @@ func (b *Bucket) mayFollow(h *Head) error {
 		return nil
 	}
 	if h.Store != b.store {
-		return fmt.Errorf("%w: it is store %x's, and this is store %x; give each store a bucket or prefix of its own", ErrOtherStore, h.Store, b.store)
+		return fmt.Errorf("%w: its owner is store %x, and this is store %x; give each store its own bucket or prefix",
+			ErrOtherStore, h.Store, b.store)
 	}
 	if b.force || b.known.Adopts {
 		return nil
@@ -118,11 +122,12 @@ func (b *Bucket) next(claim uint64) uint64 { return (turn(claim)+1)<<32 | b.rand
 func (b *Bucket) fence(why string) error {
 	do := "to continue from what the bucket has, restore into a new directory; to take the bucket back for this one, use `aof upload --adopt`, or AdoptBucket"
 	if b.known.Parted {
-		do = "give this one a bucket of its own; if the original is gone, `aof upload --adopt` or AdoptBucket makes this one its successor"
+		do = "give this one its own bucket; if the original is gone, " +
+			"`aof upload --adopt` or AdoptBucket makes this one its successor"
 	}
 	err := fmt.Errorf("%w: %s; local records stay readable, and nothing more is uploaded; %s, and then the bucket loses the records that this directory does not have", ErrFenced, why, do)
 	if b.tenancy.Lease.Length > 0 {
-		err = fmt.Errorf("%w: %s; close the store, and open it again to wait for the next turn", ErrFenced, why)
+		err = fmt.Errorf("%w: %s; close the store, and open it again to rejoin the pair", ErrFenced, why)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -52,7 +52,7 @@ func ListTail(ctx context.Context, objects object.Store, claim uint64) (all []Li
 	}
 	for info, err := range objects.List(ctx, prefix) {
 		if err != nil {
-			return nil, fmt.Errorf("list the tail in the bucket: %w", err)
+			return nil, fmt.Errorf("list the journal tail in the bucket: %w", err)
 		}
 		if o, is := ParseTail(info.Key); is {
 			all = append(all, Listed{o, info.Size})

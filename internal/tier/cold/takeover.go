@@ -22,7 +22,7 @@ func (b *Bucket) Take(ctx context.Context, claim, epoch uint64) error {
 			return err
 		}
 	}
-	return fmt.Errorf("take the bucket: %w", errMoved)
+	return fmt.Errorf("claim the bucket: %w", errMoved)
 }
 
 // TakeOver takes the bucket for a store that is to be restored from it. The life that had the bucket is fenced from
@@ -56,7 +56,7 @@ func (b *Bucket) TakeOver(ctx context.Context) (Head, error) {
 			return Head{}, err
 		}
 	}
-	return Head{}, fmt.Errorf("take the bucket over: %w, and writes to it again and again", ErrFenced)
+	return Head{}, fmt.Errorf("claim the bucket: %w, and keeps writing to it", ErrFenced)
 }
 
 // Release forgets what this life knows of the bucket, even that another life has taken it. Claim looks at it anew.
@@ -107,5 +107,5 @@ func (b *Bucket) Adopt(ctx context.Context, claim, epoch, seq uint64, snapshot [
 			return err
 		}
 	}
-	return fmt.Errorf("take the bucket back: %w; somebody else writes to it again and again", errMoved)
+	return fmt.Errorf("reclaim the bucket: %w; another store keeps writing to it", errMoved)
 }

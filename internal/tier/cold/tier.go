@@ -51,9 +51,9 @@ var (
 	ErrUnavailable = errors.New("cold: the bucket cannot be used for now")
 	// ErrForeign says that the pack's key holds a different object, or that the object store did not keep the bytes that
 	// were put. The object is left as it is, for a person to look at.
-	ErrForeign = errors.New("cold: another object lies there")
+	ErrForeign = errors.New("cold: another object has that key")
 	// ErrUnreadable says that the local data of a put cannot be read. It says nothing about the bucket.
-	ErrUnreadable = errors.New("cold: what is to be put cannot be read")
+	ErrUnreadable = errors.New("cold: the data to upload cannot be read")
 	// ErrStays says that the object store reported a successful delete, but the object is still there.
 	ErrStays = errors.New("cold: the object is still there")
 )
@@ -212,7 +212,8 @@ func (t *Tier) missing(ctx context.Context, err error) error {
 		return head
 	}
 	if h, bad := (&Bucket{objects: t.objects}).Look(ctx); bad == nil && t.owner != [16]byte{} && h.Store != t.owner {
-		return fmt.Errorf("%w: it belongs to another store: it is store %x's, and this is store %x; check that it is the right one", ErrUnavailable, h.Store, t.owner)
+		return fmt.Errorf("%w: it belongs to another store: its owner is store %x, and this is store %x; "+
+			"check that it is the right one", ErrUnavailable, h.Store, t.owner)
 	}
 	return err
 }

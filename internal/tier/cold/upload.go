@@ -99,7 +99,7 @@ func (t *Tier) upload(ctx context.Context, o Object, body object.Body) error {
 			marked = true
 		}
 		if !temporary(put) {
-			put = fmt.Errorf("%s: %w: it was put, and is not there", key, ErrUnavailable)
+			put = fmt.Errorf("%s: %w: it was uploaded, but is missing", key, ErrUnavailable)
 		}
 		if err := t.remote.again(ctx, &turn, put); err != nil {
 			return err

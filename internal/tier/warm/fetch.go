@@ -61,7 +61,7 @@ type mismatchError struct {
 }
 
 func (e *mismatchError) Error() string {
-	return fmt.Sprintf("%d bytes with checksum %016x came, and not the %d with %016x that were written: %v",
+	return fmt.Sprintf("%d bytes with checksum %016x arrived instead of the %d with %016x that were written: %v",
 		e.size, e.checksum, e.want.Size, e.want.Checksum, packs.ErrDamaged)
 }
 
