@@ -114,19 +114,52 @@ func anchors(page string) []string {
 	return names
 }
 
-// Somebody who looks for an answer reads a page and not a book. What only contributors need may be longer.
+// forContributors reports whether a document is written for contributors rather than users.
+func forContributors(doc string) bool {
+	return slices.ContainsFunc([]string{
+		"CONTRIBUTING.md", "docs/design.md", "docs/dependencies.md", "docs/dev/", "docs/adr/", "docs/format/",
+	}, func(prefix string) bool { return strings.HasPrefix(doc, prefix) })
+}
+
 func TestPagesForUsersAreShort(t *testing.T) {
+	const most = 250
 	r := repository(t)
-	for _, doc := range r.documents(t) {
-		most := 250
-		switch {
-		case doc == "README.md":
-			most = 120
-		case path.Dir(doc) != "docs":
-			continue
-		}
+	for _, doc := range slices.DeleteFunc(r.documents(t), forContributors) {
 		if lines := strings.Count(r.read(t, doc), "\n"); lines > most {
-			t.Errorf("%s has %d lines, more than %d: say it more plainly, or move what nobody looks for there", doc, lines, most)
+			t.Errorf("%s has %d lines, more than %d: split it, or leave out corner cases", doc, lines, most)
+		}
+	}
+}
+
+// The limits are those of CONTRIBUTING.md.
+func TestDocumentsStayWithinTheirWordLimits(t *testing.T) {
+	limits := map[string]int{
+		"README.md": 900, "CHANGELOG.md": 600, "docs/dev/known-limits.md": 2_000,
+		"the user manual": 42_000, "the contributor documentation": 50_000,
+	}
+	r := repository(t)
+	words := map[string]int{}
+	for _, doc := range r.documents(t) {
+		words[doc] = len(strings.Fields(r.read(t, doc)))
+		if forContributors(doc) {
+			words["the contributor documentation"] += words[doc]
+		} else if strings.HasPrefix(doc, "docs/") {
+			words["the user manual"] += words[doc]
+		}
+	}
+	for text, most := range limits {
+		if n := words[text]; n == 0 || n > most {
+			t.Errorf("%s has %d words; its limit is %d", text, n, most)
+		}
+	}
+}
+
+func TestTheIndexListsEveryPageOfTheManual(t *testing.T) {
+	r := repository(t)
+	index := r.read(t, "docs/README.md")
+	for _, doc := range slices.DeleteFunc(r.documents(t), forContributors) {
+		if page, ok := strings.CutPrefix(doc, "docs/"); ok && page != "README.md" && !strings.Contains(index, "("+page+")") {
+			t.Errorf("docs/README.md does not link to %s", page)
 		}
 	}
 }
