@@ -40,19 +40,25 @@ type front struct {
 // startProxy runs a proxy with its shipped configuration. Only the addresses and the certificate's paths are changed.
 func startProxy(t *testing.T, program string, machines [2]string) *front {
 	t.Helper()
+	shipped, err := os.ReadFile(filepath.Join("../../ops", program, map[string]string{
+		"nginx": "aof.conf", "haproxy": "haproxy.cfg",
+	}[program]))
+	must(t, err)
+	return startProxyWith(t, program, string(shipped), machines)
+}
+
+// startProxyWith is startProxy for a configuration that was derived from the shipped one.
+func startProxyWith(t *testing.T, program, shipped string, machines [2]string) *front {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	address := l.Addr().String()
 	f := &front{t: t, dir: t.TempDir(), url: "https://" + address}
 	f.writeCertificate()
-	shipped, err := os.ReadFile(filepath.Join("../../ops", program, map[string]string{
-		"nginx": "aof.conf", "haproxy": "haproxy.cfg",
-	}[program]))
-	must(t, err)
 	text := strings.NewReplacer(
 		"192.0.2.1:4637", machines[0], "192.0.2.2:4637", machines[1], "/etc/ssl/aof", f.dir,
 		"listen 443 ", "listen "+address+" ", "bind :443 ", "bind "+address+" ",
-	).Replace(string(shipped))
+	).Replace(shipped)
 	if !strings.Contains(text, address) {
 		t.Fatal("the configuration would not listen on loopback")
 	}
