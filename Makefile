@@ -2,7 +2,7 @@
 # continuous integration run the same lines.
 
 .DEFAULT_GOAL := help
-.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-minio soak-seaweedfs soak-send upgrade alerts bench page screenshot bench-quick bench-find bench-against baseline demo man dist deb dist-test cross ci clean
+.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-minio soak-seaweedfs soak-send upgrade alerts bench page screenshot bench-quick bench-find bench-against baseline demo man dist deb dist-test deploy-test cross ci clean
 
 BENCHTIME ?= 1s
 OUT ?= bench/results
@@ -93,6 +93,9 @@ deb: ## Make only the Debian package and the archive for this machine's processo
 
 dist-test: ## Make them from this tree, twice, install them and use them (root on Debian for all of it)
 	.ci/run dist
+
+deploy-test: ## Validate ops/compose and ops/kubernetes, and run them as processes; needs docker-compose, weed and haproxy
+	cd ops/deploy && PATH=$$PATH:/usr/sbin GOWORK=off go test -count=1 -v ./...
 
 cross: ## Compile for linux/arm64, darwin and windows
 	.ci/run cross
