@@ -26,27 +26,29 @@ func TestTheAdviceAfterDamageFitsTheDamage(t *testing.T) {
 				c.t.Fatalf("the needle is in %s", path)
 			}
 			c.write(path, at, []byte("O"))
-		}, []string{"1 range is damaged\n", "all other records can be read: `aof cat orders --keep-going` passes over the damage. `aof mend BACKUP` takes the rest from a backup"}, "hidden"},
+		}, []string{"1 range is damaged\n", "all other records can be read: `aof cat orders --keep-going` skips the " +
+			"damage. `aof repair BACKUP` recovers the rest from a backup"}, "may hide"},
 		{
 			"an index", func(c *cli, sealed, _ hotFile) { c.flip(sealed.path, sealed.end+60) },
-			[]string{"1 range is damaged\n", "no record is harmed, all can be read, and the store can stay in use", "`aof mend BACKUP`"},
-			"hidden",
+			[]string{"1 range is damaged\n", "no record is damaged, and the store can stay in use", "`aof repair BACKUP`"},
+			"may hide",
 		},
 		{
 			"the header of the open file", func(c *cli, _, open hotFile) { c.garble(open.path, 100) },
-			[]string{"and records may be hidden there: whose and how many is not known", "restore the store from a backup", "aof ls"},
+			[]string{"and the damage may hide an unknown number of records of any stream", "restore the store " +
+				"from a backup", "aof ls"},
 			"all other records",
 		},
 		{
 			"a decision", func(c *cli, _, open hotFile) { c.flip(open.path, open.ofKind(2)[0].off+30) },
-			[]string{"and records may be hidden there", "`aof cat --file` reads a file alone"},
+			[]string{"and the damage may hide", "`aof cat --file` reads a single file"},
 			"all other records",
 		},
 		{"the open file is missing", func(c *cli, _, open hotFile) {
 			if err := os.Remove(filepath.Join(c.dir, open.path)); err != nil {
 				c.t.Fatal(err)
 			}
-		}, []string{"and records may be hidden there", "restore the store from a backup"}, "all other records"},
+		}, []string{"and the damage may hide", "restore the store from a backup"}, "all other records"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			c := layered(t)
@@ -57,7 +59,7 @@ func TestTheAdviceAfterDamageFitsTheDamage(t *testing.T) {
 				t.Errorf("it says %q:\n%s", row.not, r.stderr)
 			}
 			report := decode[verifyReport](t, c.run("verify", "--json").stdout)
-			if report.Hidden != (row.not != "hidden") || report.Hidden != (report.ReadOnly != "") || report.OK {
+			if report.Hidden != (row.not != "may hide") || report.Hidden != (report.ReadOnly != "") || report.OK {
 				t.Errorf("got %+v", report)
 			}
 		})
@@ -71,7 +73,8 @@ func TestAStreamWhoseEndIsNotKnownDoesNotVerify(t *testing.T) {
 	c := layered(t)
 	c.garble(c.takeApart(aof.FileOpen).path, 100)
 	r := c.run("verify", "other", "--json")
-	c.wantFailure(r, exitDamage, "nothing that is known of stream other is damaged, but damage elsewhere may hide records of it", "`aof verify` shows what is damaged")
+	c.wantFailure(r, exitDamage, "the known records of stream other are intact, but damage elsewhere may hide others",
+		"`aof verify` shows what is damaged")
 	if report := decode[verifyReport](t, r.stdout); report.OK || len(report.Damage) > 0 || !report.Hidden {
 		t.Errorf("got %+v", report)
 	}
@@ -99,7 +102,8 @@ func TestWhyAStoreIsReadOnlyIsSaidOnce(t *testing.T) {
 	} {
 		r := c.pipe("41\n", args...)
 		said := strings.Count(r.stderr+r.stdout, "was in use and cannot be read")
-		if said != 1 || strings.Count(r.stderr+r.stdout, "read-only") > 1 || strings.Contains(r.stderr+r.stdout, "takes no appends: read-only") {
+		if said != 1 || strings.Count(r.stderr+r.stdout, "read-only") > 1 || strings.Contains(r.stderr+r.stdout,
+			"is read-only: read-only") {
 			t.Errorf("aof %q says it %d times:\n%s%s", args, said, r.stdout, r.stderr)
 		}
 	}
@@ -135,7 +139,7 @@ func TestTheAdviceNamesTheCopyThatIsWhole(t *testing.T) {
 	}{
 		{[]string{"warm/1"}, "`aof hydrate s`", "backup"},
 		{[]string{"packs/1"}, "`aof upload`", "backup"},
-		{[]string{"warm/1", "packs/1"}, "`aof mend BACKUP --tier all`", "hydrate"},
+		{[]string{"warm/1", "packs/1"}, "`aof repair BACKUP --tier all`", "hydrate"},
 		{[]string{"snapshot/1"}, "replaces it", "backup"},
 		{[]string{"snapshots/1"}, "`aof upload`", "backup"},
 		{[]string{"owner"}, "`aof upload --adopt`", "backup"},

@@ -144,15 +144,16 @@ func (a *app) rootCommand() *cobra.Command {
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		RunE: func(*cobra.Command, []string) error {
-			return usagef("`aof --help` lists the verbs, `aof demo` shows what it is for", "no verb was given")
+			return usagef("run `aof --help` for the commands, or `aof demo` for a tour", "no command was given")
 		},
 	}
 	dir := cmp.Or(a.dir, a.env.get("AOF_DIR"), defaultDir)
-	root.PersistentFlags().StringVar(&a.dir, "dir", dir, "the directory of the store; AOF_DIR changes the default")
-	root.PersistentFlags().StringVar(&a.serverURL, "server", "", "the `URL` of an aof serve that has the store, instead of a directory; AOF_SERVER changes the default")
-	root.PersistentFlags().StringVar(&a.tokenFile, "token-file", "", "the `FILE` with the token for --server; without it, that is in AOF_TOKEN")
+	root.PersistentFlags().StringVar(&a.dir, "dir", dir, "the store's directory; overrides AOF_DIR")
+	root.PersistentFlags().StringVar(&a.serverURL, "server", "", "use the server at this `URL`; overrides AOF_SERVER")
+	root.PersistentFlags().StringVar(&a.tokenFile, "token-file", "",
+		"read the token from this `FILE`; overrides AOF_TOKEN")
 	root.PersistentFlags().StringVar(&a.bucket, "bucket", "",
-		"the `URL` of a store's bucket, to read it from any machine: for cat, ls, info, segments and verify")
+		"read from the bucket at this `URL` (cat, ls, info, segments and verify)")
 	root.PersistentPreRunE = a.admit
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(helpCommand(root))
@@ -217,7 +218,7 @@ func (a *app) report(v any, text func(w io.Writer)) error {
 
 // noteUnwritten tells of a change whose report could not be written.
 func (a *app) noteUnwritten(err error, report []byte) {
-	a.note("this is done, so do not repeat the command. Only the report could not be written to stdout (%s):", plain(err))
+	a.note("the command succeeded, so do not repeat it. Its report could not be written to stdout (%s):", plain(err))
 	_, _ = a.err.Write(report) // there is nobody left to tell
 }
 
@@ -246,7 +247,10 @@ func (a *app) settle(ctx context.Context, create bool) (e *settings.Effective, e
 	}
 	if create && e.Given.MustExist {
 		if err = checkDir(a.dir, false); errors.Is(err, aof.ErrNotFound) {
-			return nil, &failure{code: exitNotFound, what: "there is no store in " + a.dir + ", and must_exist keeps one from being made", do: "look whether its disk is mounted, and whether --dir or AOF_DIR names the right directory", err: err}
+			return nil, &failure{
+				code: exitNotFound, what: "there is no store in " + a.dir + ", and must_exist prevents creating one",
+				do: "check that its disk is mounted, and that --dir or AOF_DIR is correct", err: err,
+			}
 		}
 		if err != nil {
 			return nil, err
@@ -323,9 +327,10 @@ func (a *app) noteNew() {
 	switch {
 	case a.log != nil || a.dir == a.env.get("AOF_DIR"):
 	case a.dir == defaultDir:
-		a.note("made a new store in %s. For another place, use --dir or AOF_DIR, and for a server --server or AOF_SERVER", absolutePath(a.dir))
+		a.note("created a new store in %s. To use another store, set --dir, AOF_DIR, --server or AOF_SERVER",
+			absolutePath(a.dir))
 	default:
-		a.note("made a new store in %s", absolutePath(a.dir))
+		a.note("created a new store in %s", absolutePath(a.dir))
 	}
 }
 
@@ -355,7 +360,8 @@ func (a *app) afterwards(done bool, err error) error {
 		return err
 	}
 	f := classify(err)
-	a.note("what was asked for is done and durable, so do not repeat the command. Closing failed afterwards: %s. %s", f.what, sentence(strings.TrimSuffix(f.do, runAgain)))
+	a.note("the change is durable, so do not repeat the command. Closing failed afterwards: %s. %s", f.what,
+		sentence(strings.TrimSuffix(f.do, runAgain)))
 	return nil
 }
 
@@ -423,19 +429,19 @@ func (a *app) viewWith(ctx context.Context, o *aof.Options, use func(*aof.View) 
 // checkDir refuses what can be seen to be no store, before anything is made.
 func checkDir(dir string, create bool) error {
 	if dir == "" || strings.ContainsRune(dir, 0) {
-		return usagef("name a directory: --dir DIR", "--dir %q is not a directory name", dir)
+		return usagef("specify a directory: --dir DIR", "--dir %q is not a directory name", dir)
 	}
 	info, err := os.Stat(dir)
 	switch {
 	case err == nil && !info.IsDir(), errors.Is(err, syscall.ENOTDIR): // itself, or one above it
-		return usagef("name a directory: --dir DIR", "%s is not a directory", dir)
+		return usagef("specify a directory: --dir DIR", "%s is not a directory", dir)
 	case errors.Is(err, fs.ErrNotExist) && !create:
 		return noStore(dir)
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("look at the store's directory: %w", err)
+		return fmt.Errorf("read the store's directory: %w", err)
 	}
 	if !create && isEmptyDir(dir) {
 		return noStore(dir)
@@ -465,12 +471,14 @@ func (a *app) noteRecovery(r aof.Recovery) {
 		a.note("%s", n)
 	}
 	if lostThread(r) && !a.checks {
-		a.note("the store takes no appends and uploads nothing, because damage may hide records. First save what is intact, on another disk: `aof backup DIR`")
+		a.note("appends and uploads are disabled, because damage may hide records. " +
+			"First run `aof backup DIR` to save the intact data on another disk")
 	}
 	if len(r.Damage) > 0 && !a.checks {
-		a.note("%s not verify. `aof verify` shows exactly which", plural(len(r.Damage), "range of acknowledged bytes does", "ranges of acknowledged bytes do"))
+		a.note("%s damaged. Run `aof verify` for details",
+			plural(len(r.Damage), "range of acknowledged bytes is", "ranges of acknowledged bytes are"))
 	}
 	if r.ReadOnly != nil && !a.checks && !a.writes {
-		a.note("the store takes no appends: %s", withoutReadOnly(r.ReadOnly))
+		a.note("the store is read-only: %s", withoutReadOnly(r.ReadOnly))
 	}
 }

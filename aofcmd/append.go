@@ -19,64 +19,45 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-const appendLong = `Append one record per line, from the files in the order given, or from stdin. "-" is
-stdin. The stream is created if it does not exist.
+const appendLong = `Append one record per line from the given files, in order, or from stdin ("-"). The stream is
+created if it does not exist. The exit code is 0 only if every record is durable. Otherwise
+stderr reports how many are, and prints a command with --skip that continues the import.
 
-The exit code is 0 only if every record is durable; otherwise stderr says how many are.
-A record is exactly the bytes between two delimiters: a carriage return is kept, an empty
-line is an empty record, and a last line without a delimiter counts. The end of a file
-also ends its last record. With --whole, what no delimiter ends is left out: a line that
-somebody is still writing.
+A record is exactly the bytes between two delimiters. A carriage return is kept, an empty line
+is an empty record, and the end of a file ends its last record unless you use --whole.
 
-With --length-prefixed, each record follows its length, a 4-byte big-endian number that
-does not count itself, with nothing in between. Such records can hold any bytes, and what
-cat --length-prefixed prints can be appended unchanged:
+With --ack bucket, append also waits at the end until the bucket has every record, so that
+they survive the loss of the disk. If the bucket is unreachable, it waits until Ctrl-C.
+
+With --expect-next SEQ, the first record is appended only if its sequence number will be SEQ
+(1 for a new stream), and each later record only if it directly follows the previous one.
+Otherwise append reports the actual next number and exits with 1, even if the input is empty.
+A missing stream or store is created only if SEQ is 1.
+
+With --follow, append sends each line of one file once, as it is written, until a signal stops
+it (exit code 0). It saves its position in the --state file, and resumes after log rotation and
+restarts. Without a state file it starts at the beginning. Errors are reported and retried.
+Event times are parsed as with --event-time; a timestamp without a year must be from the last
+30 days. For the systemd journal, see docs/logs/collecting.md.
+
+With --event-time, the timestamp in a line becomes its event time (see cat --event-time). The
+supported formats are ISO 8601, syslog, journald JSON, Apache, nginx, HAProxy, Redis, klog,
+MongoDB, Rails and JSON fields such as "time", also with colour codes or from docker compose
+logs. A timestamp without a zone uses TZ, and one without a year needs --year.
+
+With --format json, each line is a record as printed by cat --format json, and keeps its type,
+headers and event time. If it has no event time, its original time is used. The store assigns
+new sequence numbers and times, which --since and retention use. Blank lines are skipped. Do
+not use this flag for your own JSON.
+
+With --length-prefixed, each record is preceded by its length as a 4-byte big-endian number,
+so it can contain any bytes. If the input ends inside a record, the earlier records are
+appended and the exit code is 1. To write one:
   Python  out.write(len(record).to_bytes(4, "big") + record)
   Go      binary.Write(out, binary.BigEndian, uint32(len(record))); out.Write(record)
-Input that ends inside a length or a record is damaged: everything before that record is
-appended, stderr says how many bytes are missing, and the exit code is 1.
 
-With --event-time, the timestamp of a line becomes its event time, by which cat --event-time
-selects. It reads ISO 8601, syslog, journald JSON, Apache, nginx, HAProxy, Redis, klog, MongoDB,
-Rails and JSON fields such as "time", also with colour codes or from docker compose logs. A
-timestamp without a zone is in the zone of TZ. One without a year needs --year, the year in
-which the input begins. The report counts the records that got no event time.
-
-With --type and --header, each record gets this type and these headers. cat --format json
-prints them, and cat --type selects by the type.
-
-With --format json, each line is a record as cat --format json prints it, with its type and
-headers. JSON of your own is appended as it is, without this flag. Event times are kept as they
-are, in any order, also those in the future. A record without one gets the time at which it was
-stored before, or none if the line has no time either. The new store counts its own seqs and
-times, and --since and age limits go by those. Blank lines are passed over.
-
-If append ends before all of the input is durable, it says how much is, and with which
-command to go on. That has --skip N, which passes over the first N records of the input.
-
-With --expect-next SEQ, the first record is appended only if its seq will be SEQ, and
-each further record only if it directly follows the previous one. Use 1 for a stream to
-which nothing was ever appended. If the stream's next record is a different one, append
-stops, says which one it is, and exits with 1. A missing stream or store is created only
-if SEQ is 1. All this is checked even if there is no input. So a decision based on the
-records before SEQ is never appended after other records, and nothing is appended twice.
-
-With --ack bucket, the exit code is 0 only if the bucket has every record too: no lost disk
-or machine takes them back. append goes on with its input meanwhile, and waits at the end.
-If the bucket is away, it waits until Ctrl-C: the records are durable here all the same.
-
-With --follow, append sends the lines of one file as they are written, each once, until it is
-ended by a signal, with exit code 0. It goes on where it was when the file is rotated, and
-when append, the server or the machine is started again. What keeps it from going on is told
-on stderr, and tried again. How far it is stands in .NAME.aof beside the log, or in the file
-that --state names. Without that it begins with the whole file. Event times are read as with
---event-time, but a timestamp without a year counts if it is within the last 30 days. Where
-there is no /var/log/syslog, as on Debian 12, docs/logs/collecting.md has a script that sends the
-systemd journal.
-
-With --json, first and last are 0 if nothing was appended, next is the stream's next
-record, and expected is present if that should have been another one. With --event-time,
-"without_event_time":N is added if N records got none:
+With --json, first and last are 0 if nothing was appended, and expected is present if
+--expect-next failed. "without_event_time":N is added if --event-time found none in N records:
   {"stream":"s","first":1,"last":2,"records":2,"bytes":6,"next":3,"seconds":0.01}
   {"stream":"s","first":0,"last":0,"records":0,"bytes":0,"next":7,"expected":5,"seconds":0}`
 
@@ -111,8 +92,8 @@ func (a *app) appendCommand() *cobra.Command {
 				return err
 			}
 			if follow && ack.value == "bucket" {
-				const do = "leave out --ack, and give the server upload_every"
-				return usagef(do, "--ack bucket waits at the end of the input, and --follow has none")
+				const do = "omit --ack, and set upload_every on the server"
+				return usagef(do, "--ack bucket waits at the end of the input, which --follow never reaches")
 			}
 			_, isFile := a.in.(*os.File)
 			a.lasts = follow || len(args) == 1 && isFile
@@ -133,21 +114,21 @@ func (a *app) appendCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVarP(&o.delimiter, "delimiter", "d", `\n`, "what ends a record, with escapes as in Go strings")
-	f.BoolVarP(&o.null, "null", "0", false, "a NUL byte ends a record")
+	f.StringVarP(&o.delimiter, "delimiter", "d", `\n`, "the record delimiter, with escapes as in Go strings")
+	f.BoolVarP(&o.null, "null", "0", false, "use a NUL byte as the delimiter")
 	f.BoolVar(&o.timed, "event-time", false, "use the timestamp of each line as its event time")
 	f.Var(&o.year, "year", "with --event-time: the year in which the input begins, if its timestamps have none")
-	f.BoolVar(&o.whole, "whole", false, "leave out a last line that has no end yet")
-	f.BoolVar(&o.prefixed, "length-prefixed", false, "each record follows its 4-byte big-endian length")
-	f.Var(&o.format, "format", "what the input is: records as they are, or what cat --format json prints")
+	f.BoolVar(&o.whole, "whole", false, "skip an unterminated last line")
+	f.BoolVar(&o.prefixed, "length-prefixed", false, "read records that are prefixed with a 4-byte big-endian length")
+	f.Var(&o.format, "format", "the input format: raw records, or the output of cat --format json")
 	f.StringVar(&o.typ, "type", "", "give each record this `TYPE`")
 	f.StringArrayVar(&o.headers, "header", nil, "give each record this header, as `NAME=VALUE`; may be repeated")
-	f.Var(&ack, "ack", "end when the records are on the disk, or in the bucket too")
-	f.Var(&skip, "skip", "pass over this many records at the beginning of the input")
-	f.BoolVarP(&follow, "follow", "f", false, "go on with what is written to the file, also when it is rotated")
-	f.StringVar(&state, "state", "", "with --follow: the `FILE` that says how far it was appended, by default .NAME.aof beside it")
-	f.Var(&expect, "expect-next", "append only if the stream's next record is this one")
-	f.Var(&behind, behindFlag, "of a follower: see batchReport")
+	f.Var(&ack, "ack", "wait until the records are on the disk, or also in the bucket")
+	f.Var(&skip, "skip", "skip this many records at the start of the input")
+	f.BoolVarP(&follow, "follow", "f", false, "keep appending new lines of the file, across log rotation")
+	f.StringVar(&state, "state", "", "with --follow: save the position in this `FILE` (default .NAME.aof beside the log)")
+	f.Var(&expect, "expect-next", "append only if this is the stream's next sequence number")
+	f.Var(&behind, behindFlag, "internal, for append --follow")
 	f.Lookup(behindFlag).Hidden = true
 	return a.jsonFlag(a.changeFlags(cmd))
 }
@@ -168,7 +149,7 @@ type cutOptions struct {
 // labels returns an entry with the type and the headers that each record is to get.
 func (o *cutOptions) labels() (aof.Entry, error) {
 	if o.format.value == "json" && (o.typ != "" || len(o.headers) > 0) {
-		const do = `leave out --type and --header, and give the lines "type" and "headers"`
+		const do = `omit --type and --header, and put "type" and "headers" in the lines`
 		return aof.Entry{}, usagef(do, "with --format json, each line has its own type and headers")
 	}
 	e, err := wire.ParseLabels(o.typ, o.headers)
@@ -188,17 +169,17 @@ func (o *cutOptions) check(given bool) (f records.Format, err error) {
 	}
 	slices.Sort(flags)
 	if len(flags) > 1 {
-		return f, usagef("give one of them", "%s exclude each other", strings.Join(flags, " and "))
+		return f, usagef("use only one of them", "%s cannot be used together", strings.Join(flags, " and "))
 	}
 	if o.whole && (o.prefixed || o.format.value == "json") {
-		return f, usagef("leave out --whole", "--whole is for records that a delimiter ends, and %s has none", flags[0])
+		return f, usagef("omit --whole", "--whole needs a delimiter, and %s has none", flags[0])
 	}
 	if o.timed && (o.prefixed || o.format.value == "json") {
-		return f, usagef("leave out --event-time", "--event-time is for records of text, and not for %s", flags[0])
+		return f, usagef("omit --event-time", "--event-time needs text records, so it cannot be used with %s", flags[0])
 	}
 	if o.year.set && (!o.timed || o.year.value < 1000 || o.year.value > 9999) {
 		const do = "for example: aof append web1 syslog.1 --event-time --year 2025"
-		return f, usagef(do, "--year needs --event-time, has four digits, and is not for --follow")
+		return f, usagef(do, "--year must have four digits, needs --event-time, and cannot be used with --follow")
 	}
 	f = records.Format{Whole: o.whole, Timed: o.timed}
 	if o.timed {
@@ -212,13 +193,13 @@ func (o *cutOptions) check(given bool) (f records.Format, err error) {
 	case o.null:
 		f.Delimiter = []byte{0}
 	case o.delimiter == "":
-		const do = "name one or more bytes, for example --delimiter ';', or leave the flag out for lines"
+		const do = "specify one or more bytes, such as --delimiter ';', or omit the flag to read lines"
 		return f, usagef(do, "--delimiter is empty")
 	default:
 		var ok bool
 		if f.Delimiter, ok = records.ParseDelimiter(o.delimiter); !ok {
 			const do = `write it as text with escapes such as \n, \t, \x1e or \\`
-			return f, usagef(do, "--delimiter %q does not parse", o.delimiter)
+			return f, usagef(do, "--delimiter %q is invalid", o.delimiter)
 		}
 	}
 	return f, nil
@@ -257,7 +238,7 @@ func (a *app) append(ctx context.Context, ap *appender, name string, files []str
 // catchUp lets the cuts finish that earlier runs have left. Its outcome does not change the exit code.
 func (a *app) catchUp(ctx context.Context, s *aof.Store) {
 	p := a.newProgress()
-	stop := unlessSoon(longWait, func() { p.show("compressing the files of earlier runs; Ctrl-C ends the wait") })
+	stop := unlessSoon(longWait, func() { p.show("compressing the files of earlier runs (Ctrl-C stops waiting)") })
 	err := s.CatchUp(ctx)
 	stop()
 	if p.done(); err != nil && ctx.Err() == nil {
@@ -308,7 +289,7 @@ func (a *app) openInputs(files []string) (inputs, error) {
 		if err == nil {
 			ins = append(ins, input{name, f})
 			if info, statErr := f.Stat(); statErr == nil && info.IsDir() {
-				err = usagef("name its files: aof append STREAM "+name+"/*", "%s is a directory", name)
+				err = usagef("specify its files: aof append STREAM "+name+"/*", "%s is a directory", name)
 			}
 		}
 		if err != nil {
@@ -418,7 +399,7 @@ func (ap *appender) all(ctx context.Context, ins inputs, format records.Format) 
 }
 
 // errSkipped says that the input ended before what is to be appended began.
-var errSkipped = errors.New("nothing is left of the input")
+var errSkipped = errors.New("no input is left")
 
 // expected refuses a wrong expectation before any input is read, and where there is
 // none. The store compares again with each batch.
@@ -474,7 +455,7 @@ func (ap *appender) input(ctx context.Context, r io.Reader, format records.Forma
 				return fmt.Errorf("read %s: %w", ap.in, c.Err)
 			}
 			if ap.there != nil {
-				ap.progress.show("%s: %s there already", ap.in, isAre(ap.there.same, "record"))
+				ap.progress.show("%s: %s already present", ap.in, isAre(ap.there.same, "record"))
 				continue
 			}
 			ap.progress.show("%s: %s durable, %s accepted", ap.in, isAre(ap.durable(), "record"), sizeText(ap.done.Bytes))

@@ -55,7 +55,8 @@ func (ap *appender) noteFuture(event time.Time) {
 	const century = 100 * 365 * 24 * time.Hour
 	if !ap.future && !event.IsZero() && event.Sub(ap.start) > century {
 		ap.future = true
-		ap.note("%s has an event time in the year %d, which is kept as it is. If that was made from a number, look at its unit", quoteName(ap.in), event.Year())
+		ap.note("%s has an event time in the year %d, which is stored unchanged. If it came from a number, check the unit",
+			quoteName(ap.in), event.Year())
 	}
 }
 

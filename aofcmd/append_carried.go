@@ -47,7 +47,8 @@ func (a *app) carried(ctx context.Context, ap *appender, ins inputs, format reco
 		failed, unsettled := ap.run(ctx, ins, format)
 		ap.tally.end()
 		if len(ins) == 1 && ap.handsOver(ctx, near, failed, unsettled) { // of several inputs, none is sent again
-			a.note("%s. Of this input %s durable by now, and the rest follows when that has started again", errEnds, isAre(ap.done.Records, "record"))
+			a.note("%s. From this input, %s durable, and the rest will be sent after it restarts", errEnds,
+				isAre(ap.done.Records, "record"))
 			return &ranElsewhere{exitUnavailable}
 		}
 		if ap.oneBatch && near.exists() {
@@ -100,7 +101,9 @@ const behindFlag = "behind"
 // overBatch says that the input is too large for one batch.
 const overBatch = "this is too much for one batch"
 
-var errOverBatch error = &failure{code: exitUsage, err: aof.ErrTooLarge, what: overBatch, do: "send less at once"}
+var errOverBatch error = &failure{
+	code: exitUsage, err: aof.ErrTooLarge, what: overBatch, do: "send fewer records at a time",
+}
 
 // batchReport is the report of an append that a follower makes. It also says where the stream is, by which the follower
 // knows its records again.
@@ -240,7 +243,7 @@ func (ap *appender) resume(ctx context.Context, near *nearTarget, text string) e
 	}
 	var rest appendRest
 	if err := json.Unmarshal([]byte(text), &rest); err != nil {
-		return fmt.Errorf("read how far the append had come: %w", err)
+		return fmt.Errorf("read the progress of the append: %w", err)
 	}
 	ap.skips, ap.skip = rest.Skips, rest.Skip
 	ap.before = map[records.Unit]uint64{

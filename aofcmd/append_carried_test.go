@@ -100,7 +100,11 @@ func TestCommandsAndServersOfTwoVersions(t *testing.T) {
 			s.write(many...)
 			restart(func() { c.put(older) })
 			s.write("last")
-			s.wantText(s.end(), "left out a line of 2 KiB", "is sent again")
+			notes := []string{"skipped a line of 2 KiB", "being sent again"}
+			if c.program != "" { // the earlier command has its own wording
+				notes = []string{"left out a line of 2 KiB", "is sent again"}
+			}
+			s.wantText(s.end(), notes...)
 		})
 		t.Run(name+" and a record that is too long", func(t *testing.T) {
 			c, _ := meet(t, "--max-record", "1KiB")

@@ -98,32 +98,33 @@ func (ap *appender) unexpected(m *aof.MismatchError, durable uint64) error {
 	first, at := cmp.Or(ap.done.First, m.Expected), m.Expected+aof.Seq(o.same)
 	far := ap.far(durable)
 	if durable += o.same; o.same > 0 {
-		of := "of this input"
+		of := "from this input,"
 		if ap.skips > 0 {
-			of = fmt.Sprintf("behind record %d of this input,", ap.skips)
+			of = fmt.Sprintf("after record %d of this input,", ap.skips)
 		}
-		far = fmt.Sprintf("%s %s there already, %s", of, isAre(durable, "record"), seqRange(first, at-1))
+		far = fmt.Sprintf("%s %s already present, %s", of, isAre(durable, "record"), seqRange(first, at-1))
 	}
 	ap.expect = at
-	behind := fmt.Sprintf("decide again: --expect-next %d appends behind them", m.Next)
+	behind := fmt.Sprintf("use --expect-next %d if you still want to append after them", m.Next)
 	if skip := ap.skips + durable; skip > 0 {
-		behind = fmt.Sprintf("decide again: --skip %d --expect-next %d appends the rest of this input behind them", skip, m.Next)
+		behind = fmt.Sprintf("use --skip %d --expect-next %d to append the rest of this input after them", skip, m.Next)
 	}
 	switch {
 	case m.Next < m.Expected:
-		f.do = "check that this is the right stream, which has fewer records than expected"
+		f.do = "check the stream name: this stream has fewer records than expected"
 	case o.all:
-		far = fmt.Sprintf("all that was to be appended is there already, %s", seqRange(first, at-1))
+		far = fmt.Sprintf("all of the input is already present, %s", seqRange(first, at-1))
 		f.do = "nothing is left to do"
 	case o.other:
-		f.do = fmt.Sprintf("look at the records from %d on, which are not those of this input, then %s", at, behind)
+		f.do = fmt.Sprintf("check the records from %d on, which differ from this input, then %s", at, behind)
 	case o.same > 0:
 		f.do = "append the rest: " + ap.again(durable)
 	default:
-		f.do = fmt.Sprintf("look at the records from %d on, which somebody else appended or which are this input, then %s", at, behind)
+		f.do = fmt.Sprintf("check the records from %d on, which may be from another writer or from this input, then %s", at,
+			behind)
 	}
 	if o.unread > 0 {
-		far += fmt.Sprintf(", of which %s damaged and may be others", isAre(o.unread, "record"))
+		far += fmt.Sprintf(", of which %s damaged and could not be compared", isAre(o.unread, "record"))
 	}
 	return &stoppedError{far: far, err: f}
 }

@@ -21,11 +21,11 @@ func checkFollowArgs(flags *pflag.FlagSet, args []string) (err error) {
 		"type", "header",
 	} {
 		if flags.Changed(name) {
-			return usagef("leave it out", "--%s has no meaning with --follow, which appends lines as they are written", name)
+			return usagef("omit it", "--%s cannot be used with --follow, which appends lines as they are written", name)
 		}
 	}
 	if len(args) != 2 || args[1] == "-" {
-		return usagef("for example: aof append web1 /var/log/web.log --follow", "--follow wants the name of one file")
+		return usagef("for example: aof append web1 /var/log/web.log --follow", "--follow requires exactly one file")
 	}
 	return nil
 }
@@ -39,10 +39,10 @@ func (a *app) followFile(ctx context.Context, stream, path, state string) error 
 	switch {
 	case err == nil && !info.Mode().IsRegular():
 		return usagef("pipe it: `tail -F FILE | aof append STREAM`",
-			"%s is no regular file, and --follow could not find its place in it again", path)
+			"%s is not a regular file, so --follow could not resume reading it", path)
 	case errors.Is(err, fs.ErrNotExist) && strings.ContainsAny(path, "*?["):
-		return usagef("run a command for each file, with a stream of its own",
-			"--follow wants the name of one file, and %s is a pattern", quoteName(path))
+		return usagef("run one command for each file, each with its own stream",
+			"--follow requires exactly one file, and %s is a pattern", quoteName(path))
 	}
 	store := newFollowedStore(a, stream, path)
 	defer store.hangUp()
@@ -67,22 +67,22 @@ func stateFailure(log string, err error) error {
 	case follow.InUse:
 		return &failure{
 			code: exitUnavailable, err: err,
-			what: e.Path + " is in use by another `aof append --follow`, which sends these lines",
-			do:   "end that one, or name another file with --state to send them to another stream as well",
+			what: e.Path + " is in use by another `aof append --follow`",
+			do:   "stop that command, or use another --state file to send the lines to a second stream",
 		}
 	case follow.Damaged:
 		return &failure{
-			code: exitDamage, err: err, what: e.Path + " does not say how far " + log + " was sent: " + plain(e.Err),
-			do: "empty it, and the last records of the stream tell how far that was. " +
+			code: exitDamage, err: err, what: e.Path + " does not contain a valid position in " + log + ": " + plain(e.Err),
+			do: "empty it to resume from the last records of the stream. " +
 				"If you remove it, all of " + log + " is sent again",
 		}
 	case follow.OtherStream:
-		return usagef("name another file with --state, so that each stream has its own",
-			"%s says how far %s was sent to stream %s", e.Path, log, quoteName(e.Stream))
+		return usagef("use a separate --state file for each stream",
+			"%s records the progress of sending %s to stream %s", e.Path, log, quoteName(e.Stream))
 	}
 	return &failure{
-		code: classify(e.Err).code, err: err, what: "how far " + log + " was sent cannot be noted: " + plain(e.Err),
-		do: "name a file that can be written with --state",
+		code: classify(e.Err).code, err: err, what: "the position in " + log + " cannot be saved: " + plain(e.Err),
+		do: "specify a writable file with --state",
 	}
 }
 

@@ -131,7 +131,7 @@ func TestAFollowedFileGoesOnBehindWhatIsThere(t *testing.T) {
 	s.again(func() { s.must(os.Remove(s.state)) })
 	s.want = append(s.want, "8", "", "9")
 	s.write("10")
-	s.wantText(s.end(), "1 older file, rotated before this began, is not sent")
+	s.wantText(s.end(), "1 older file, rotated before this command started, is not sent")
 }
 
 // Where the settings allow no batch of the usual size, smaller ones are sent.
@@ -166,7 +166,7 @@ func TestAFollowedFileBringsNothingBack(t *testing.T) {
 	s.write("3")
 	s.forget()
 	s.write("4")
-	s.wantText(s.end(), "was deleted since lines were sent")
+	s.wantText(s.end(), "was deleted after lines were sent")
 }
 
 // What an older copy of the store lacks is sent again.
@@ -221,7 +221,7 @@ func TestAFollowedFileWithALineThatIsTooLong(t *testing.T) {
 	s.only("1\n2\n3 " + strings.Repeat("x", 2000) + "\n4\n")
 	s.want = []string{"1", "2", "4"}
 	s.arrived()
-	s.wantText(s.end(), "left out a line of 2 KiB")
+	s.wantText(s.end(), "skipped a line of 2 KiB")
 }
 
 // A time does not spread to other lines.
@@ -254,16 +254,16 @@ func TestFollowingAFileIsRefused(t *testing.T) {
 		text string
 		args []string
 	}{
-		{exitUsage, "the name of one file", []string{"web"}},
-		{exitUsage, "the name of one file", []string{"web", "-"}},
-		{exitUsage, "the name of one file", []string{"web", log, log}},
-		{exitUsage, "--skip has no meaning with --follow", []string{"web", log, "--skip", "1"}},
+		{exitUsage, "exactly one file", []string{"web"}},
+		{exitUsage, "exactly one file", []string{"web", "-"}},
+		{exitUsage, "exactly one file", []string{"web", log, log}},
+		{exitUsage, "--skip cannot be used with --follow", []string{"web", log, "--skip", "1"}},
 		{exitUsage, "/*.log\" is a pattern", []string{"web", filepath.Dir(log) + "/*.log"}},
-		{exitUsage, "is no regular file", []string{"web", filepath.Dir(log)}},
+		{exitUsage, "is not a regular file", []string{"web", filepath.Dir(log)}},
 		{exitUsage, "the stream name is empty", []string{"", log}},
-		{exitUsage, "was sent to stream other", []string{"web", log, "--state", other}},
-		{exitDamage, "does not say how far", []string{"web", log, "--state", log}},
-		{exitNotFound, "cannot be noted", []string{"web", log, "--state", filepath.Join(log+"s", "state")}},
+		{exitUsage, "to stream other", []string{"web", log, "--state", other}},
+		{exitDamage, "does not contain a valid position", []string{"web", log, "--state", log}},
+		{exitNotFound, "cannot be saved", []string{"web", log, "--state", filepath.Join(log+"s", "state")}},
 	} {
 		c.fails(row.code, []string{row.text}, append([]string{"append", "--follow"}, row.args...)...)
 	}

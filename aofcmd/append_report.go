@@ -28,25 +28,26 @@ func (ap *appender) explain(failed, unsettled error) error {
 		return unsettled
 	}
 	durable := ap.durable()
-	stopped := &stoppedError{far: ap.far(durable), do: "go on with the same input: " + ap.again(durable), err: err}
+	stopped := &stoppedError{far: ap.far(durable), do: "continue with the same input: " + ap.again(durable), err: err}
 	if errors.Is(err, aof.ErrUnsettled) && ap.expect == 0 && len(ap.batches) > 0 {
 		first := ap.batches[0].last - aof.Seq(ap.batches[0].records-durable) + 1
 		ap.expect = first + aof.Seq(ap.done.Records-durable)
-		stopped.do = "go on with the same input, " + refusedIfThere + ap.again(durable)
+		stopped.do = "continue with the same input, " + refusedIfThere + ap.again(durable)
 	}
 	if failed == nil && durable == ap.done.Records && len(ap.onlyHere) > 0 {
-		stopped.do = "do not append them again: `aof upload` puts them into the bucket"
+		stopped.do = "do not append them again: run `aof upload` to upload them"
 	}
 	var doubt *doubtError
 	if errors.As(err, &doubt) && doubt.shared { // no expectation tells its records from those of others
-		stopped.do = fmt.Sprintf("look for the next %s of this input among those of others, from seq %d on. If they are not there, go on with the same input: %s. If they are: %s",
+		stopped.do = fmt.Sprintf("search for the next %s of this input from seq %d on. If they are absent, "+
+			"continue with the same input: %s. If they are present: %s",
 			plural(doubt.records, "record"), doubt.next, ap.again(durable), ap.again(durable+doubt.records))
 	} else if doubt != nil {
 		ap.expect = doubt.next
-		stopped.do = "go on with the same input, " + refusedIfThere + ap.again(durable)
+		stopped.do = "continue with the same input, " + refusedIfThere + ap.again(durable)
 	}
 	if pair := ap.lasting != nil && ap.lasting.settles; len(ap.onlyHere) > 0 && (pair || ap.serverGone || doubt != nil) {
-		ask := "ask whether its store was restored"
+		ask := "check whether the server's store was restored"
 		if pair {
 			ask = askTakeover
 		}
@@ -61,7 +62,8 @@ func (ap *appender) explain(failed, unsettled error) error {
 		}
 		if bad.Foreign && ap.skips+durable == 0 { // then so are all lines
 			ap.args = withoutFlags(ap.args, "--format")
-			do = "append such lines as they are: " + ap.again(0) + ". Or make records with a time of them, for instance with `jq -Rc '{event_time: (fromjson | .time), data: .}'`"
+			do = "append these lines unchanged: " + ap.again(0) +
+				". Or convert them to records with a time, for example with `jq -Rc '{event_time: (fromjson | .time), data: .}'`"
 			stopped.do = ""
 		}
 		stopped.err = &failure{code: code, err: err, what: ap.in + ": " + bad.After(ap.before[bad.Unit]), do: do}
@@ -74,13 +76,13 @@ func (ap *appender) explain(failed, unsettled error) error {
 }
 
 // askTakeover begins the advice about records that only the leader of a pair is known to have.
-const askTakeover = "ask whether another machine has taken over"
+const askTakeover = "check whether there was a failover"
 
-const refusedIfThere = "which is refused if these records are there after all: "
+const refusedIfThere = "which fails safely if these records were appended after all: "
 
 // far says how many records of the input are durable.
 func (ap *appender) far(durable uint64) string {
-	far := fmt.Sprintf("of this input %s durable in stream %s", isAre(durable, "record"), quoteName(ap.done.Stream))
+	far := fmt.Sprintf("from this input, %s durable in stream %s", isAre(durable, "record"), quoteName(ap.done.Stream))
 	if durable > 0 {
 		far += fmt.Sprintf(" (%s)", seqsAmong(ap.done.First, ap.durably.last, durable))
 	}
@@ -131,7 +133,7 @@ func (ap *appender) settle(ctx context.Context) error {
 func seqsAmong(first, last aof.Seq, records uint64) string {
 	text := seqRange(first, last)
 	if others := uint64(last-first) + 1 - records; others > 0 {
-		text += fmt.Sprintf(" with %s of others in between", plural(others, "record"))
+		text += fmt.Sprintf(" with %s from other writers in between", plural(others, "record"))
 	}
 	return text
 }
@@ -152,7 +154,7 @@ func (ap *appender) text(w io.Writer) {
 		fmt.Fprintf(w, "%s: %s got no event time\n", quoteName(d.Stream), plural(d.WithoutEventTime, "record"))
 	}
 	if ts := ap.times; ts != nil && ts.LastYear() != ts.Year { // Files in the wrong order can look like New Year.
-		fmt.Fprintf(w, "%s: timestamps without a year went from %d into %d\n",
+		fmt.Fprintf(w, "%s: timestamps without a year ran from %d into %d\n",
 			quoteName(d.Stream), ts.Year, ts.LastYear())
 	}
 }
@@ -171,6 +173,6 @@ func (ap *appender) noteMissingTimes() {
 	if errors.Is(ap.times.Unusable, logfile.ErrNoYear) {
 		why += ", which --year supplies"
 	}
-	ap.note("%d of %s got no event time, %s. A search by time finds them at the time of this import",
+	ap.note("%d of %s got no event time, %s. Searches by time use the time of this import for them",
 		missing, plural(ap.done.Records, "record"), why)
 }

@@ -77,9 +77,11 @@ func (t *lastingTarget) append(ctx context.Context, b *aof.Batch) (aof.Seq, erro
 			t.shared = true
 			continue
 		case away:
-			t.tell("%s is not reached. Of this input %s durable by now, and the rest follows when that has started again", t.who(), isAre(t.records, "record"))
+			t.tell("%s is unreachable. From this input, %s durable, and the rest will be sent when it is back", t.who(),
+				isAre(t.records, "record"))
 		case errors.Is(err, aof.ErrFull) && t.terms.WhenFull == aof.WaitWhenFull:
-			t.tell("the store is full, and the records wait for room: %s", "free space on that disk, trim streams, or raise hot_budget")
+			t.tell("the store is full, so appends are waiting for space: %s",
+				"free space on that disk, trim streams, or raise hot_budget")
 		default:
 			return 0, err
 		}
@@ -103,7 +105,8 @@ func (t *lastingTarget) tell(format string, args ...any) {
 
 func (t *lastingTarget) inDoubt(lost *aofclient.LostError, b *aof.Batch) error {
 	return &doubtError{next: cmp.Or(b.ExpectNext, t.heard.Next), records: uint64(len(b.Records)), shared: b.ExpectNext == 0, error: &failure{
-		code: exitUnavailable, err: lost, what: t.who() + " was lost while records were on their way: " + plain(lost.Err), do: "see that it answers again",
+		code: exitUnavailable, err: lost, what: t.who() + " disconnected while records were in flight: " + plain(lost.Err),
+		do: "make sure that it is running again",
 	}}
 }
 
@@ -178,8 +181,9 @@ func (t *lastingTarget) wentBack() error {
 func wentBack(stream string, seq aof.Seq) error {
 	return &failure{
 		code: exitDamage, err: aof.ErrDiverged,
-		what: fmt.Sprintf("stream %s lacks record %d, which this append had made durable: another machine took over without it, the store was put back from an older copy, or the stream was deleted", quoteName(stream), seq),
-		do:   "look which records of the input it has, and append the others with --skip",
+		what: fmt.Sprintf("stream %s no longer has record %d, which this append had made durable. "+
+			"The cause is a failover, a restore from an older copy, or the deletion of the stream", quoteName(stream), seq),
+		do: "check which input records the stream has, and append the rest with --skip",
 	}
 }
 

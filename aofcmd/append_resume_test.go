@@ -78,13 +78,17 @@ func TestAppendOfJSONEndsWhereALineIsNoRecord(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
 	r := c.pipe("\xef\xbb\xbf{\"data\":\"a\"}\r\n\n{\"data\":\"b\",\"more\":1}\n", "append", "s", "--format", "json")
-	c.wantFailure(r, exitDamage, "stdin: line 3 is no record as", `a field "more"`, "mend that line, then go on with", "1 record is durable in stream s (seq 1)", "`aof append s --format json --skip 1`")
+	c.wantFailure(r, exitDamage, "stdin: line 3 is not a record in the format of", `a field "more"`, "correct that "+
+		"line, then continue with", "1 record is durable in stream s (seq 1)", "`aof append s --format json --skip 1`")
 	c.wantFailure(c.pipe("\xff\xfe{\x00", "append", "s", "--format", "json"), exitDamage, "is UTF-16", "`iconv -f UTF-16 -t UTF-8`")
 	c.wantFailure(c.pipe(`{"data":"`+strings.Repeat("a", 2<<10)+`"}`, "append", "s", "--format", "json", "--max-record", "1KiB"), exitUsage, "line 1 is over the limit of 1 KiB")
 	for _, own := range []string{`{"time":"2026-01-02T15:04:05Z","bus":7}`, "text"} { // somebody took the flag for that of such lines
-		c.wantFailure(c.pipe(own, "append", "own", "--format", "json", "--expect-next", "1"), exitDamage, "stdin: line 1 is no record", "append such lines as they are: `aof append own --expect-next 1`. Or make records with a time", "{event_time: (fromjson | .time), data: .}")
+		c.wantFailure(c.pipe(own, "append", "own", "--format", "json", "--expect-next", "1"), exitDamage,
+			"stdin: line 1 is not a record", "append these lines unchanged: `aof append own --expect-next 1`. "+
+				"Or convert them to records with a time", "{event_time: (fromjson | .time), data: .}")
 	}
-	c.fails(exitUsage, []string{"--format json and --null exclude each other"}, "append", "s", "--format", "json", "-0")
+	c.fails(exitUsage, []string{"--format json and --null cannot be used together"}, "append", "s", "--format", "json",
+		"-0")
 	if got := c.ok("cat", "s"); got != "a\n" {
 		t.Errorf("the stream holds %q", got)
 	}
@@ -181,7 +185,8 @@ func TestAppendingOutlivesTheProgramBesideIt(t *testing.T) {
 func TestAWrongLineIsNamedAsTheFileHasIt(t *testing.T) {
 	t.Parallel()
 	for flags, row := range map[string]struct{ first, then, want string }{
-		"--format json":        {`{"data":"1"}` + "\n\n\n", `{"data":"2"}` + "\n" + `{"data":3}` + "\n", "stdin: line 5 is no record"},
+		"--format json": {`{"data":"1"}` + "\n\n\n", `{"data":"2"}` + "\n" + `{"data":3}` +
+			"\n", "stdin: line 5 is not a record"},
 		"--max-record 1KiB":    {"1\n", "2\n" + strings.Repeat("3", 2<<10) + "\n", "stdin: line 3 is over the limit"},
 		"-0 --max-record 1KiB": {"1\x00", "\n\n\x00" + strings.Repeat("3", 2<<10) + "\x00", "stdin: record 3 is over the limit"},
 	} {
@@ -288,7 +293,9 @@ func TestAnAppendThatCannotGoOnSaysHowFarItCame(t *testing.T) {
 	if _, err := io.WriteString(writer.stdin, "2\n"); err != nil {
 		t.Fatal(err)
 	}
-	if r := writer.wait(); r.code != exitUnavailable || !strings.Contains(r.stderr, "not for you. Of this input 1 record is durable in stream orders (seq 1)") || !strings.Contains(r.stderr, "go on with the same input: `aof append orders --skip 1`") {
+	if r := writer.wait(); r.code != exitUnavailable || !strings.Contains(r.stderr, "not for you. From this input, 1 "+
+		"record is durable in stream orders (seq 1)") || !strings.Contains(r.stderr,
+		"continue with the same input: `aof append orders --skip 1`") {
 		t.Errorf("%+v", r)
 	}
 }
@@ -321,7 +328,7 @@ func TestAnAppendNoticesAStoreFromAnOlderCopy(t *testing.T) {
 	if err := writer.stdin.Close(); err != nil { // else one that notices nothing would wait for more
 		t.Fatal(err)
 	}
-	if r := writer.wait(); r.code != exitDamage || !strings.Contains(r.stderr, "stream orders lacks record 2") {
+	if r := writer.wait(); r.code != exitDamage || !strings.Contains(r.stderr, "stream orders no longer has record 2") {
 		t.Errorf("%+v", r)
 	}
 }
@@ -373,10 +380,12 @@ func TestTheNamedCommandLeavesOutNothingThatOthersAppended(t *testing.T) {
 		err := ap.explain(io.ErrUnexpectedEOF, ap.settle(t.Context()))
 		var report strings.Builder
 		ap.text(&report)
-		if !strings.Contains(report.String(), "2 records are durable, seq 1 to 3 with 1 record of others in between, 8 B") {
+		if !strings.Contains(report.String(),
+			"2 records are durable, seq 1 to 3 with 1 record from other writers in between, 8 B") {
 			t.Error(report.String())
 		}
-		if f := classify(err); !strings.Contains(f.what, "2 records are durable in stream orders (seq 1 to 3 with 1 record of others in between)") || !strings.Contains(f.do, "--skip 2`") {
+		if f := classify(err); !strings.Contains(f.what, "2 records are durable in stream orders (seq 1 to 3 with 1 "+
+			"record from other writers in between)") || !strings.Contains(f.do, "--skip 2`") {
 			t.Errorf("%+v", f)
 		}
 	})
@@ -393,7 +402,8 @@ func TestTimesAreThoseOfTheClocksWhereTheyAreTyped(t *testing.T) {
 		cmd := c.command("cat", "orders", flag, "2026-10-25 02:30")
 		cmd.Env = append(cmd.Env, "TZ=Europe/Berlin")
 		r := c.finish(cmd)
-		if r.code != exitDone || r.stdout != want || strings.Count(r.stderr, "\n") != 1 || !strings.Contains(r.stderr, "note: "+flag+" '2026-10-25 02:30': there was") {
+		if r.code != exitDone || r.stdout != want || strings.Count(r.stderr, "\n") != 1 || !strings.Contains(r.stderr,
+			"note: "+flag+" '2026-10-25 02:30': 2026-10-25 02:30:00 occurred twice") {
 			t.Errorf("%s: %+v", flag, r)
 		}
 	}

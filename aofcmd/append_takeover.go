@@ -45,7 +45,7 @@ func (t *lastingTarget) takenBack(ctx context.Context) error {
 	if next, err := t.nextAtLeader(ctx); err == nil && next <= t.last {
 		return t.wentBack()
 	}
-	t.unsettled = t.mayLack("another machine took over")
+	t.unsettled = t.mayLack("a failover happened")
 	return t.unsettled
 }
 
@@ -91,6 +91,6 @@ func (s *remote) leaderLeft(err error) bool {
 
 // noLeader is the failure of a wait for the bucket of a pair whose leader has left.
 func noLeader(err error) error {
-	what := "the leader has gone during the wait for the bucket: " + plain(err)
-	return &failure{code: exitUnavailable, what: what, do: "see that a machine leads"}
+	what := "the leader disconnected while waiting for the bucket: " + plain(err)
+	return &failure{code: exitUnavailable, what: what, do: "make sure that the pair has a leader"}
 }

@@ -116,8 +116,8 @@ func TestAnAppendThatWaitsForTheBucketAsksTheNextLeader(t *testing.T) {
 		says, has        string // says is "" if the append ends with 0
 	}{
 		"handed over":       {answered: true, early: true, has: "1\n2\n"},
-		"taken back":        {answered: true, killed: true, early: true, says: "lacks record 2", has: "1\n"},
-		"before any answer": {killed: true, says: "lacks record 2", has: "1\n"},
+		"taken back":        {answered: true, killed: true, early: true, says: "no longer has record 2", has: "1\n"},
+		"before any answer": {killed: true, says: "no longer has record 2", has: "1\n"},
 		"an equal record":   {answered: true, killed: true, other: "2\n", says: "may lack records", has: "1\n2\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -161,7 +161,7 @@ func TestAWaitThatFindsNoLeaderWarnsOfATakeover(t *testing.T) {
 			end := gate.waiting(one, two, input, args...)
 			one.kill()
 			close(gate.open)
-			both.wantFailure(end(), exitUnavailable, "the leader has gone", "another machine has taken over: if so")
+			both.wantFailure(end(), exitUnavailable, "the leader disconnected", "there was a failover: if so")
 		})
 	}
 }
@@ -238,8 +238,8 @@ func TestAServerThatIsStoppedRightAfterTheWaitCausesNoSecondAppend(t *testing.T)
 		s.forward(w, r)
 	})}
 	r := c.pipe("1\n", "append", "s", "--ack", "bucket")
-	c.wantFailure(r, exitUnavailable, "the server has gone", "do not append them again")
-	if strings.Contains(r.stderr, "nothing has happened") {
+	c.wantFailure(r, exitUnavailable, "the server disconnected", "do not append them again")
+	if strings.Contains(r.stderr, "nothing was changed") {
 		t.Error(r.stderr)
 	}
 }

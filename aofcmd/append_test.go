@@ -120,7 +120,7 @@ func TestAppendChangesNothingWhenAFileIsMissing(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
 	missing := filepath.Join(t.TempDir(), "missing")
-	c.fails(exitNotFound, []string{missing, "look at the name"}, "append", "s", c.file("a", "a\n"), missing)
+	c.fails(exitNotFound, []string{missing, "check the name"}, "append", "s", c.file("a", "a\n"), missing)
 	c.fails(exitUsage, []string{"is a directory"}, "append", "s", t.TempDir())
 	if _, err := os.Stat(c.dir); !os.IsNotExist(err) {
 		t.Errorf("the store was made: %v", err)
@@ -161,7 +161,9 @@ func TestARecordOverTheLimitLosesNothingBeforeIt(t *testing.T) {
 		t.Errorf("a record of exactly the limit came back as %d bytes", len(got))
 	}
 	r := c.pipe("one\ntwo\n"+limit+"x\nfour\n", "append", "over", "--json")
-	c.wantFailure(r, exitUsage, "stdin: line 3 is over the limit of 16 MiB", "2 records are durable in stream over (seq 1 to 2)", "split it, or allow larger ones with --max-record, then go on with the same input: `aof append over --json --skip 2`")
+	c.wantFailure(r, exitUsage, "stdin: line 3 is over the limit of 16 MiB", "2 records are durable in stream over "+
+		"(seq 1 to 2)", "split it, or raise --max-record, then continue with the same input: "+
+		"`aof append over --json --skip 2`")
 	if done := decode[wire.Appended](t, r.stdout); done.Records != 2 {
 		t.Errorf("stdout reports %+v", done)
 	}
@@ -187,7 +189,7 @@ func TestAnInterruptedAppendSaysHowFarItCame(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := p.signal(s)
-		c.wantFailure(r, exitSignal+int(s), "aof: interrupted: ", "go on with the same input: `aof append s --skip ")
+		c.wantFailure(r, exitSignal+int(s), "aof: interrupted: ", "continue with the same input: `aof append s --skip ")
 		durable := numberIn(t, `(\d+) records are durable in stream s`, r.stderr)
 		skip := numberIn(t, `--skip (\d+)`, r.stderr)
 		got := c.ok("cat", "s")
@@ -206,7 +208,8 @@ func TestAppendInterruptedBeforeAnyInputHasNothingToTell(t *testing.T) {
 	if _, err := p.stdin.Write(bytes.Repeat([]byte("no line yet "), 60_000)); err != nil {
 		t.Fatal(err)
 	}
-	c.wantFailure(p.signal(syscall.SIGINT), interrupted, "0 records are durable in stream s", "go on with the same input: `aof append s - /dev/null`")
+	c.wantFailure(p.signal(syscall.SIGINT), interrupted, "0 records are durable in stream s",
+		"continue with the same input: `aof append s - /dev/null`")
 	if got := c.ok("cat", "s"); got != "old\n" {
 		t.Errorf("the stream holds %q", got)
 	}
@@ -270,7 +273,7 @@ func TestTextThatIsNotWhatItSeemsIsAppendedWithANote(t *testing.T) {
 		if r.code != exitDone || strings.Count(r.stderr, "\n") != 1 {
 			t.Errorf("%q: %+v", row.text, r)
 		}
-		c.wantText(r.stderr, "aof: note: "+file+" begins ", row.note)
+		c.wantText(r.stderr, "aof: note: "+file+" ", row.note)
 		if got := c.ok("cat", "s"); strings.TrimSuffix(got, "\n") != strings.TrimSuffix(row.text, "\n") {
 			t.Errorf("%q came back as %q", row.text, got)
 		}

@@ -38,15 +38,16 @@ func TestTheYearOfAnImportContinuesAcrossFilesAndSkippedLines(t *testing.T) {
 	c := newCLI(t)
 	older, newer := c.file("syslog.1", "Dec 31 23:59:59 web1 a\n"), c.file("syslog", "Feb 29 10:00:00 web1 b\n")
 	report := c.ok("append", "web", older, newer, "--event-time", "--year", "2023", "--skip", "1")
-	if !strings.Contains(report, "went from 2023 into 2024") {
+	if !strings.Contains(report, "ran from 2023 into 2024") {
 		t.Errorf("got %s", report)
 	}
 	if got := c.ok("cat", "web", "--format", "json"); !strings.Contains(got, `"event_time":"2024-02-29T10:00:00Z"`) {
 		t.Errorf("got %s", got)
 	}
-	c.fails(exitUsage, []string{"--year needs --event-time"}, "append", "web", older, "--year", "2023")
+	c.fails(exitUsage, []string{"--year must have four digits, needs --event-time"}, "append", "web", older, "--year",
+		"2023")
 	c.fails(exitUsage, []string{"four digits"}, "append", "web", older, "--event-time", "--year", "23")
-	c.fails(exitUsage, []string{"not for --follow"}, "append", "web", older, "--follow", "--year", "2023")
+	c.fails(exitUsage, []string{"cannot be used with --follow"}, "append", "web", older, "--follow", "--year", "2023")
 }
 
 func TestAFollowedLogReportsTimestampsThatItCannotUse(t *testing.T) {
@@ -103,6 +104,6 @@ func TestCatSelectsASpan(t *testing.T) {
 	const within = "2024-07-02 18:00:00 b\n"
 	c.okPipe("2024-07-02 17:59:59 a\n"+within+"2024-07-02 22:00:00 c\n", "append", "web", "--event-time")
 	c.shows(within, "cat", "web", "--event-time", "--since", "2 Jul 2024 6pm to 22:00")
-	c.fails(exitUsage, []string{"wants a time"}, "cat", "web", "--since", "9:00 to 10:00 to 11:00")
-	c.fails(exitUsage, []string{"wants a time"}, "cat", "web", "--until", "9:00 to 10:00")
+	c.fails(exitUsage, []string{"must be a time"}, "cat", "web", "--since", "9:00 to 10:00 to 11:00")
+	c.fails(exitUsage, []string{"must be a time"}, "cat", "web", "--until", "9:00 to 10:00")
 }

@@ -25,20 +25,17 @@ func (a *app) backupCommand() *cobra.Command {
 	o := &aof.BackupOptions{}
 	cmd := &cobra.Command{
 		Use:   "backup DIRECTORY|-",
-		Short: "Copy a store, also while a program is using it",
-		Long: `Copy the store into DIRECTORY, which must be empty or not exist, and is a store of its own
-afterwards. With -, write a tar archive to stdout: extracted into an empty directory, it is
-the store. Everything that was acknowledged before the command began is in the backup. It
-takes no lock, so a program can go on using the store. The tokens of a server, tokens.toml,
-are copied too, so that the backup can be served. Its settings, aof.toml, are not.
+		Short: "Copy a store, even while it is in use",
+		Long: `Copy the store into DIRECTORY, which must be empty or not exist. The copy is itself a store.
+With -, write a tar archive to stdout instead. The backup contains every record that was
+acknowledged before the command started, and tokens.toml, but not aof.toml. It takes no lock.
 
-What is copied is verified. Damaged bytes are copied as they are and reported, and the exit
-code is 1. A backup that was interrupted is no store: run the same command again.
+Without --all, packs that are only in the bucket are not copied. The backup is then complete
+only until a merge, trim or deletion removes those objects from the bucket. Use --all for a
+backup that can undo a mistake.
 
-Packs that are only in the bucket are not copied, and backup says how many there are. The
-backup is then complete only as long as the bucket of the original keeps those objects, which
-ends with the next merge, trim or deletion. To go back from a mistake, use --all: it fetches
-them, from the bucket of the setting cold. Without a bucket, --all changes nothing.
+The data is verified as it is copied. Damaged bytes are copied unchanged and reported, and the
+exit code is 1. An interrupted backup is unusable: run the same command again.
 
 With --json, not_copied counts packs that are only in the bucket:
   {"dir":"d","to":"b","streams":2,"files":1,"packs":3,"bytes":90000,"not_copied":0,
@@ -63,17 +60,17 @@ With --json, not_copied counts packs that are only in the bucket:
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&o.All, "all", false, "also fetch what is only in the bucket")
+	cmd.Flags().BoolVar(&o.All, "all", false, "also copy packs that are only in the bucket")
 	return a.jsonFlag(a.settingFlags(cmd, bucketSetting))
 }
 
 // checkArchive refuses an output that is not for an archive alone.
 func checkArchive(asJSON bool, out io.Writer) error {
 	if f, isFile := out.(*os.File); isFile && term.IsTerminal(int(f.Fd())) {
-		return usagef("for example: aof backup - > store.tar", "an archive is not for a terminal")
+		return usagef("for example: aof backup - > store.tar", "refusing to write an archive to a terminal")
 	}
 	if asJSON {
-		return usagef("leave it out, or name a directory", "--json prints to stdout, and so does -")
+		return usagef("omit --json, or specify a directory", "--json and - both write to stdout")
 	}
 	return nil
 }
@@ -128,10 +125,13 @@ func (a *app) backup(ctx context.Context, v *aof.View, to string, o *aof.BackupO
 		return err
 	}
 	if lacksBucket && report.NotCopied > 0 {
-		return noBucket("a program has just removed records that are in its bucket from the disk, so the backup lacks them")
+		return noBucket("the backup lacks uploaded records that a running program has just evicted from the disk")
 	}
 	if n := len(report.Damage); n > 0 {
-		return &failure{code: exitDamage, what: isDamaged(n) + ", and copied as they are", do: "keep an older backup until this is repaired. `aof verify` shows what it is"}
+		return &failure{
+			code: exitDamage, what: isDamaged(n) + ", and copied unchanged",
+			do: "keep an older backup until this is repaired. Run `aof verify` for details",
+		}
 	}
 	return nil
 }
@@ -144,13 +144,13 @@ func (a *app) copyTokens(to string) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil: // who makes backups may be allowed to read the records, and not this
-		a.note("the backup has no tokens, so a server of it refuses every client: %s", plain(err))
+		a.note("the backup has no tokens, so a server started on it rejects every client: %s", plain(err))
 		return nil
 	case to == "-":
 		return archiveFile(a.out, from, content)
 	}
 	if err := tokenfile.Keep(filepath.Join(to, tokenfile.Name), content); err != nil {
-		return fmt.Errorf("the records are in the backup, and the tokens are not: %w", err)
+		return fmt.Errorf("the records were backed up, but the tokens were not: %w", err)
 	}
 	return nil
 }
@@ -189,17 +189,20 @@ func backupFailure(err error) error {
 	var out *outputFailure
 	switch {
 	case readerLeft(err): // who reads a report may leave, and who stores an archive has lost it
-		return &failure{code: exitIO, what: "nobody reads the archive any more, so there is no backup", do: "look what has ended the other program" + runAgain}
+		return &failure{
+			code: exitIO, what: "the reader of the archive has exited, so there is no backup",
+			do: "find out why the other program exited" + runAgain,
+		}
 	case errors.As(err, &out), errors.Is(err, context.Canceled):
 		return &stoppedError{far: "there is no backup", do: "run the same command again", err: err}
 	case errors.Is(err, aof.ErrInvalid):
-		return advise(exitUsage, "name an empty directory, or one that does not exist")
+		return advise(exitUsage, "choose an empty directory, or one that does not exist")
 	case errors.Is(err, aof.ErrLocked):
-		return advise(exitUnavailable, "another backup is being made there: wait for it, or name another directory")
+		return advise(exitUnavailable, "another backup is being written there: wait for it, or choose another directory")
 	case errors.Is(err, syscall.ENOSPC):
-		return advise(exitIO, "free space on that disk or name a directory on another one, then run the same command again")
+		return advise(exitIO, "free space on that disk or choose a directory on another one, then run the same command again")
 	case errors.Is(err, aof.ErrStale):
-		return advise(exitUnavailable, "run the same command again when less is appended, or back up to a faster disk")
+		return advise(exitUnavailable, "run the same command again under a lighter load, or back up to a faster disk")
 	}
 	return err
 }
@@ -214,7 +217,7 @@ func (r backupReport) text(w io.Writer) {
 	}
 	fmt.Fprintf(w, "%s in the bucket only and not copied, %s\n", isAre(uint64(r.NotCopied), "pack"), sizeText(r.NotCopiedBytes))
 	if !r.all {
-		fmt.Fprint(w, "the backup is complete only as long as the original's bucket keeps those objects, which ends with the next merge, trim or deletion\n",
-			"to go back from a mistake, use `aof backup --all`, which fetches them\n")
+		fmt.Fprint(w, "the backup is complete only until a merge, trim or deletion removes those objects from the bucket\n",
+			"for a backup that can undo a mistake, use `aof backup --all`\n")
 	}
 }

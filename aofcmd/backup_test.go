@@ -27,7 +27,7 @@ func TestBackupCopiesAStore(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	r = c.run("backup", to)
-	if r.code != exitUsage || !strings.Contains(r.stderr, "name an empty directory") {
+	if r.code != exitUsage || !strings.Contains(r.stderr, "choose an empty directory") {
 		t.Errorf("into the same place: %+v", r)
 	}
 	r = c.run("backup", filepath.Join(c.dir, "backup"))
@@ -58,12 +58,13 @@ func TestBackupCopiesAStore(t *testing.T) {
 func TestABackupSaysWhatItOwesToTheBucket(t *testing.T) {
 	t.Parallel()
 	c, _ := frozen(t)
-	const owed = "only as long as the original's bucket keeps those objects, which ends with the next merge, trim or deletion"
+	const owed = "only until a merge, trim or deletion removes those objects from the bucket"
 	c.wantText(c.ok("backup", filepath.Join(t.TempDir(), "b")), " in the bucket only and not copied", owed, "use `aof backup --all`")
 	if out := c.ok("backup", filepath.Join(t.TempDir(), "b"), "--all"); strings.Contains(out, "bucket") {
 		t.Errorf("a backup with all records says %q", out)
 	}
-	c.fails(exitUsage, []string{"some records are only in a bucket", "names a bucket"}, "backup", filepath.Join(t.TempDir(), "b"), "--all", "--cold", "none")
+	c.fails(exitUsage, []string{"some records are only in a bucket", "no bucket is configured"}, "backup",
+		filepath.Join(t.TempDir(), "b"), "--all", "--cold", "none")
 }
 
 // Where a backup did not come to its end nothing is damaged, and no other backup is needed.
@@ -98,7 +99,7 @@ func TestAnArchiveThatWasCutShort(t *testing.T) {
 	}
 	for _, args := range [][]string{{"ls"}, {"append", "orders"}, {"verify"}, {"cat", "orders"}} {
 		r := b.fails(exitDamage, []string{"was interrupted", "unpack the whole archive"}, args...)
-		if strings.Contains(r.stderr, "can be trusted") {
+		if strings.Contains(r.stderr, "cannot be trusted") {
 			t.Errorf("%q: %s", args, r.stderr)
 		}
 	}

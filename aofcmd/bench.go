@@ -18,29 +18,20 @@ import (
 	"github.com/aof2/aof/internal/settings"
 )
 
-const benchLong = `Measure this disk with these settings, in a minute, and explain in plain words what
-limits the speed and whether the disk's syncs can be believed:
+const benchLong = `Measure this disk with the current settings, and explain what limits throughput and whether
+its fsync times are plausible. It takes about a minute, and measures each row twice:
 
-  raw     one write and one sync after the other, into space that is already allocated:
-          the minimum cost of durability here
-  large   the same with 1 MiB each: the disk's bandwidth
-  append  durable appends of one record each by 1, 8 and 64 writers, each with its own
-          stream
-  scan    reading everything back, one stream after the other. Usually this comes from
-          memory, because it was just written. Streams that were appended to at the same
-          time are interleaved, and cost more to read than a single one
+  raw     one write and fsync at a time into preallocated space: the minimum cost of durability
+  large   the same with 1 MiB writes: the bandwidth of the disk
+  append  durable single-record appends by 1, 8 and 64 writers, each to its own stream
+  scan    reading all streams back in turn, usually from the page cache
 
-Each row is measured twice, with the others in between, so that a short disturbance of
-the disk does not decide the result. All this happens in a new directory: inside --dir if
-that exists, otherwise inside its nearest existing parent, so that it is on the same file
-system. It takes up to 2 GiB and is removed at the end, also after Ctrl-C. A store in
---dir is not touched.
+bench uses up to 2 GiB in a temporary directory inside --dir (or its nearest existing parent),
+and removes it at the end, also after Ctrl-C. It does not touch a store in --dir.
 
-On a terminal, bench also draws how long the operations of each row took.
-
-With --json, p50_ms and p99_ms in a row are for one operation, and per_sync is how many
-records shared a sync. sync is believable, protected (only a disk whose cache survives a
-power loss is this fast) or impossible (no disk is this fast):
+With --json, p50_ms and p99_ms are per operation, and per_sync is the number of records per
+fsync. sync is believable, protected (plausible only with a power-loss-protected cache) or
+impossible (faster than any disk):
   {"dir":"d","size":1024,"cpus":2,"rows":[{"name":"append","writers":8,"ops":9000,
    "seconds":8,"per_second":1125,"bytes_per_second":1152000,"p50_ms":7.1,
    "p99_ms":9.5,"per_sync":7.9}],"sync":"believable","verdict":["a sentence"]}`
@@ -69,10 +60,10 @@ func (a *app) benchCommand() *cobra.Command {
 	o := benchOptions{seconds: 8, size: 1 << 10}
 	cmd := &cobra.Command{
 		Use:     "bench",
-		Short:   "Measure this disk with these settings, and explain the result",
+		Short:   "Measure the disk's append performance and explain the result",
 		Long:    benchLong,
 		Example: benchExample,
-		Args:    arguments(0, 0, "no argument"),
+		Args:    arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.bench(cmd.Context(), o)
 		},
@@ -101,7 +92,7 @@ func (s *seconds) Set(text string) error {
 	const most = 24 * 3600
 	v, err := strconv.ParseFloat(text, 64)
 	if err != nil || !(v > 0 && v <= most) { // NaN is neither
-		return fmt.Errorf("wants a number of seconds above 0, %d at most", most)
+		return fmt.Errorf("must be a number of seconds above 0 and at most %d", most)
 	}
 	*s = seconds(v)
 	return nil
@@ -119,7 +110,7 @@ func (s *sizeFlag) Type() string { return "SIZE" }
 func (s *sizeFlag) Set(text string) error {
 	n, err := human.ParseSize(text)
 	if err == nil && n < 1 {
-		err = errors.New("wants a size of at least a byte")
+		err = errors.New("must be at least one byte")
 	}
 	*s = sizeFlag(n)
 	return err
@@ -155,7 +146,8 @@ func (a *app) bench(ctx context.Context, o benchOptions) (err error) {
 		return err
 	}
 	if int64(o.size) > e.Applied.MaxRecord {
-		return usagef("shorten it, or allow larger ones with --max-record", "--size %s is over the limit of a record, %s", human.ExactSize(int64(o.size)), human.ExactSize(e.Applied.MaxRecord))
+		return usagef("reduce it, or raise --max-record", "--size %s is over the record size limit of %s",
+			human.ExactSize(int64(o.size)), human.ExactSize(e.Applied.MaxRecord))
 	}
 	dir, err := benchDir(a.dir)
 	if err != nil {
@@ -193,7 +185,7 @@ func (a *app) bench(ctx context.Context, o benchOptions) (err error) {
 // one.
 func benchDir(dir string) (string, error) {
 	if dir == "" {
-		return "", usagef("name a directory: --dir DIR", "--dir %q is not a directory name", dir)
+		return "", usagef("specify a directory: --dir DIR", "--dir %q is not a directory name", dir)
 	}
 	parent, err := filepath.Abs(dir)
 	if err != nil {
@@ -204,7 +196,7 @@ func benchDir(dir string) (string, error) {
 		above := filepath.Dir(parent)
 		switch {
 		case err == nil && !info.IsDir():
-			return "", usagef("name a directory: --dir DIR", "%s is not a directory", parent)
+			return "", usagef("specify a directory: --dir DIR", "%s is not a directory", parent)
 		case errors.Is(err, fs.ErrNotExist) && above != parent:
 			parent = above
 			continue
@@ -213,14 +205,14 @@ func benchDir(dir string) (string, error) {
 		}
 		made, err := os.MkdirTemp(parent, "aof-bench-")
 		if err != nil {
-			return "", fmt.Errorf("make a directory to measure in: %w", err)
+			return "", fmt.Errorf("create a directory to measure in: %w", err)
 		}
 		return made, nil
 	}
 }
 
 func (r *benchReport) table(w io.Writer) {
-	rows := []string{"WHAT\t>WRITERS\t>PER SECOND\t>BYTES/S\t>MEDIAN\t>99 %\t>RECORDS PER SYNC"}
+	rows := []string{"TEST\t>WRITERS\t>PER SECOND\t>BYTES/S\t>P50\t>P99\t>RECORDS PER SYNC"}
 	for _, row := range r.Rows {
 		perSync := "-"
 		if row.PerSync > 0 {

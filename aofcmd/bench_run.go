@@ -59,7 +59,7 @@ func (b *benchRun) makeRows() {
 func (b *benchRun) round(ctx context.Context) error {
 	dir := filepath.Join(b.dir, "round")
 	if err := os.Mkdir(dir, 0o700); err != nil {
-		return fmt.Errorf("make a directory to measure in: %w", err)
+		return fmt.Errorf("create a directory to measure in: %w", err)
 	}
 	s, err := aof.Open(ctx, filepath.Join(dir, "store"), &b.options)
 	if err != nil {
@@ -80,7 +80,7 @@ func (b *benchRun) raw(size int) func(context.Context, *measured, benchSite) err
 	return func(ctx context.Context, m *measured, p benchSite) (err error) {
 		f, err := os.Create(filepath.Join(p.dir, "raw"))
 		if err != nil {
-			return fmt.Errorf("make the file of the raw loop: %w", err)
+			return fmt.Errorf("create the file for the raw test: %w", err)
 		}
 		defer func() { err = errors.Join(err, f.Close()) }()
 		data := noise(size)

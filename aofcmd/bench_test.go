@@ -94,15 +94,15 @@ func TestBenchRefusesWhatCannotBeMeasured(t *testing.T) {
 	}{
 		{exitUsage, []string{"--seconds", "0"}, []string{"--seconds", "above 0"}},
 		{exitUsage, []string{"--seconds", "NaN"}, []string{"--seconds", "above 0"}},
-		{exitUsage, []string{"--seconds", "1e9"}, []string{"86400 at most"}},
+		{exitUsage, []string{"--seconds", "1e9"}, []string{"at most 86400"}},
 		{exitUsage, []string{"--seconds", "ten"}, []string{"--seconds"}},
-		{exitUsage, []string{"--size", "0"}, []string{"--size", "at least a byte"}},
+		{exitUsage, []string{"--size", "0"}, []string{"--size", "at least one byte"}},
 		{exitUsage, []string{"--size", "1M"}, []string{`not in "M"`}},
-		{exitUsage, []string{"--size", "17MiB"}, []string{"--size 17MiB is over the limit of a record, 16MiB", "--max-record"}},
-		{exitUsage, []string{"--hot-file-size", "1KiB"}, []string{"the settings do not fit together"}},
+		{exitUsage, []string{"--size", "17MiB"}, []string{"--size 17MiB is over the record size limit of 16MiB", "--max-record"}},
+		{exitUsage, []string{"--hot-file-size", "1KiB"}, []string{"the settings conflict"}},
 		{exitUsage, []string{"--dir", program}, []string{"is not a directory"}},
 		{exitUsage, []string{"--dir", ""}, []string{"is not a directory name"}},
-		{exitUsage, []string{"x"}, []string{"does not know what to do with x"}},
+		{exitUsage, []string{"x"}, []string{"unexpected argument x"}},
 	} {
 		c.fails(row.code, row.want, append([]string{"bench"}, row.args...)...)
 	}
@@ -126,17 +126,21 @@ func TestTheVerdictSaysWhatLimitsAndWhetherToBelieve(t *testing.T) {
 		want []string
 	}{
 		{"a plain disk", rows(200, 5, 1e8, 190, 10_000, 1e7, 60), syncBelievable, []string{
-			"a write with its sync takes 5 ms. That is possible for a disk that really flushes.",
-			"190 appends/s, 95 % of the raw loop. The sync limits it",
-			"64 writers: 10000 appends/s, 52.6 times one writer, 60 records per sync. Nearly all wait for the same sync", "Scan: 1000000 records/s, 1 GiB/s",
+			"a write and fsync take 5 ms. That is plausible for a disk that really flushes.",
+			"190 appends/s, 95 % of the raw loop. The limit is fsync",
+			"64 writers: 10000 appends/s, 52.6 times one writer, 60 records per sync. Nearly all share one fsync",
+			"Scan: 1000000 records/s, 1 GiB/s",
 		}},
 		{"a protected cache", rows(20_000, 0.05, 1e9, 8_000, 100_000, 1e8, 20), syncProtected, []string{
-			"takes 50 us. Only a disk whose cache survives", "40 % of the raw loop. Besides the sync", "They do not all share a sync: the processors",
+			"take 50 us. Only a disk with a power-loss-protected cache", "40 % of the raw loop. Besides fsync",
+			"They do not all share one fsync; the limit is the CPU",
 		}},
 		{"memory", rows(1e6, 0.001, 1e10, 3e5, 8e5, 8e8, 40), syncImpossible, []string{
-			"takes 1 us. No disk is this fast", "may NOT survive a power loss", "what the log itself costs", "The processors limit them.",
+			"take 1 us. No disk is this fast", "may NOT survive a power loss", "the overhead of the log itself",
+			"The limit is the CPU.",
 		}},
-		{"its bandwidth", rows(200, 5, 1e8, 190, 90_000, 9e7, 60), syncBelievable, []string{"That is 90 % of the rate of large writes: the disk's bandwidth limits them."}},
+		{"its bandwidth", rows(200, 5, 1e8, 190, 90_000, 9e7,
+			60), syncBelievable, []string{"That is 90 % of the rate of large writes, so the limit is the disk's bandwidth."}},
 		{"nothing measured", nil, syncImpossible, []string{"One writer: nothing finished in time", "Many writers: nothing finished"}},
 	} {
 		r := benchReport{Rows: row.rows}

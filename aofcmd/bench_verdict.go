@@ -49,14 +49,16 @@ func judgeSync(p50 float64) syncSpeed {
 }
 
 func syncSentence(s syncSpeed, p50 float64) string {
-	text := "The disk: a write with its sync takes " + millisText(p50) + ". "
+	text := "The disk: a write and fsync take " + millisText(p50) + ". "
 	switch s {
 	case syncImpossible:
-		return text + "No disk is this fast: this is memory, or something between here and the disk ignores syncs. Records reported as durable may NOT survive a power loss."
+		return text + "No disk is this fast: this is memory, or a layer below aof ignores fsync. " +
+			"Records reported as durable may NOT survive a power loss."
 	case syncProtected:
-		return text + "Only a disk whose cache survives a power loss can be this fast. If this one has no such cache, records reported as durable may not survive one."
+		return text + "Only a disk with a power-loss-protected cache is this fast. Without one, " +
+			"records reported as durable may not survive a power loss."
 	}
-	return text + "That is possible for a disk that really flushes."
+	return text + "That is plausible for a disk that really flushes."
 }
 
 // oneSentence compares one writer with the raw loop.
@@ -68,11 +70,12 @@ func oneSentence(sync syncSpeed, one, raw benchRow) string {
 	text := fmt.Sprintf("One writer: %s appends/s, %s of the raw loop. ", rateText(one.Rate), percentText(share))
 	switch {
 	case sync == syncImpossible:
-		return text + "Syncs cost next to nothing here, so this is what the log itself costs."
+		return text + "An fsync costs almost nothing here, so this is the overhead of the log itself."
 	case share >= 0.7:
-		return text + "The sync limits it; several writers, or batches, can share one."
+		return text + "The limit is fsync; several writers, or batches, can share one."
 	}
-	return text + "Besides the sync, it pays for new space in files, which a store that trims and reuses its files does not, and for the log itself."
+	return text + "Besides fsync, the time goes to the log itself and to allocating file space, " +
+		"which a store that trims and reuses its files avoids."
 }
 
 // manySentence says what the most writers get, and what keeps them from more.
@@ -83,13 +86,14 @@ func manySentence(sync syncSpeed, many, one, large benchRow) string {
 	text := fmt.Sprintf("%d writers: %s appends/s, %s times one writer, %s records per sync. ", many.Writers, rateText(many.Rate), rateText(many.Rate/one.Rate), rateText(many.PerSync))
 	switch {
 	case sync == syncImpossible:
-		return text + "The processors limit them."
+		return text + "The limit is the CPU."
 	case large.ByteRate > 0 && many.ByteRate >= 0.6*large.ByteRate:
-		return text + fmt.Sprintf("That is %s of the rate of large writes: the disk's bandwidth limits them.", percentText(many.ByteRate/large.ByteRate))
+		return text + fmt.Sprintf("That is %s of the rate of large writes, so the limit is the disk's bandwidth.",
+			percentText(many.ByteRate/large.ByteRate))
 	case many.PerSync >= 0.6*float64(many.Writers):
-		return text + "Nearly all wait for the same sync, which limits them; more writers, or batches, would be faster."
+		return text + "Nearly all share one fsync, which is the limit; more writers, or batches, would be faster."
 	}
-	return text + "They do not all share a sync: the processors, or waking that many writers, limit them."
+	return text + "They do not all share one fsync; the limit is the CPU, or waking that many writers."
 }
 
 func percentText(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) }

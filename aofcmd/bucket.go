@@ -37,11 +37,12 @@ func withoutBucket(err error) error {
 }
 
 // nameBucket is what to do where no setting names the bucket.
-const nameBucket = "name the bucket with --cold URL, AOF_COLD, or cold in the file of settings: file:///directory or s3://bucket/prefix"
+const nameBucket = "name the bucket with --cold URL, AOF_COLD or cold in aof.toml: " +
+	"file:///directory or s3://bucket/prefix"
 
 // notOpened is the failure of a bucket before the first request to it.
 func notOpened(err error) error {
-	return bucketFailure("the bucket cannot be opened", err, "put right what is named there, then run the same command again")
+	return bucketFailure("the bucket cannot be opened", err, "correct that problem, then run the same command again")
 }
 
 // bucketFailure is the failure of a request to a bucket, or before the first one; do is
@@ -83,7 +84,8 @@ func (w *storeWatch) event(e aof.Event) {
 // noteUpgrade says that earlier versions refuse the store from now on.
 func noteUpgrade(note noter, w *storeWatch) {
 	if w.upgraded.Load() {
-		note("an earlier version of aof wrote this store, and now it has a newer format, which versions before this one cannot open. The way back is a backup made before that")
+		note("this store was upgraded to a newer format, which earlier versions of aof cannot open. To downgrade, " +
+			"use a backup from before the upgrade")
 	} else if w.commits.Load() {
 		note("this is the store's first commit, so versions of aof without commits cannot open it any more")
 	}
@@ -93,17 +95,17 @@ func noteUpgrade(note noter, w *storeWatch) {
 // verb that changes the store did not fail for it; and that the store was elsewhere before.
 func (a *app) noteBucket(w *storeWatch, failed error) {
 	if e := w.moved.Load(); e != nil && !a.adopt {
-		a.note("%s. If no other copy is in use, say so with `aof upload --adopt`", e.Detail)
+		a.note("%s. If no other copy is in use, confirm that with `aof upload --adopt`", e.Detail)
 	}
 	adopted := a.adopt && failed == nil // the store may have met the other owner before it took the bucket
 	if e := w.fenced.Load(); e != nil && a.writes && !adopted && !errors.Is(failed, aof.ErrFenced) {
-		a.note("nothing is uploaded: %s", plain(e.Err))
+		a.note("uploads are failing: %s", plain(e.Err))
 	}
 }
 
 // noBucket refuses what needs the bucket of the settings.
 func noBucket(what string) error {
-	return usagef(nameBucket, "%s, because no setting names a bucket", what)
+	return usagef(nameBucket, "%s, because no bucket is configured", what)
 }
 
 // bucketSum is what of a store is in its bucket.
@@ -125,7 +127,7 @@ func inBucket(packs []aof.PackInfo) (sum bucketSum) {
 // unasked stands for the bucket where only its being there matters: it is not opened, and nothing is asked of it.
 type unasked struct{}
 
-var errUnasked = errors.New("aofcmd: this verb asks nothing of the bucket")
+var errUnasked = errors.New("aofcmd: this command does not use the bucket")
 
 func (unasked) Put(context.Context, string, object.Body, object.PutOptions) (object.Info, error) {
 	return object.Info{}, errUnasked

@@ -26,27 +26,27 @@ const bucketPause = time.Second
 // admitBucket is admit for a command line with --bucket. From then on the URL stands for the store's directory.
 func admitBucket(a *app, cmd *cobra.Command) (err error) {
 	if a.open != nil { // a server reads no bucket for its callers
-		return usagef("run it without the server", "--bucket and a server exclude each other: each names a store")
+		return usagef("run it without the server", "--bucket cannot be used through a server")
 	}
 	if cmd.HasParent() && !slices.Contains(readsBucket, cmd.Name()) {
-		do := "name the store with --dir or --server. The bucket that a store uploads to is named with --cold"
+		do := "select the store with --dir or --server. To set the bucket that it uploads to, use --cold"
 		switch cmd.Name() {
 		case "restore":
-			do = "name the bucket with --from"
+			do = "specify the bucket with --from"
 		case "append":
 			do += ", and --ack bucket waits for it"
 		}
 		return usagef(do,
-			"aof %s does not work with --bucket: that only reads, and is for the verbs %s",
+			"aof %s does not work with --bucket, which is read-only and works only with %s",
 			cmd.Name(), strings.Join(readsBucket, ", "))
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		_, setting := f.Value.(*settings.Flag)
 		switch given := f.Name + "=" + f.Value.String(); {
 		case f.Name == "dir", f.Name == "server", f.Name == "file":
-			err = usagef("give one of them", "--bucket and --%s exclude each other: each says where the records are", f.Name)
+			err = usagef("use only one of them", "--bucket and --%s cannot be used together", f.Name)
 		case setting, f.Name == "config", slices.Contains([]string{"local=true", "read-only=false", "tier=local"}, given):
-			err = usagef("leave it out", "--%s is about the directory of a store, and --bucket reads none", f.Name)
+			err = usagef("omit it", "--%s applies to a store's directory, which --bucket does not use", f.Name)
 		}
 	})
 	if err != nil {
@@ -73,8 +73,8 @@ func viewBucket(ctx context.Context, a *app, use func(*aof.View) error) (err err
 	switch {
 	case errors.Is(err, aof.ErrNotFound), errors.Is(err, fs.ErrNotExist):
 		return &failure{
-			code: exitNotFound, err: err, what: "there is nothing of a store at " + a.bucket,
-			do: "give the whole URL with its prefix, as the store's setting cold has it. A directory may be " +
+			code: exitNotFound, err: err, what: "there is no store at " + a.bucket,
+			do: "use the full URL with its prefix, as in the store's cold setting. A directory may be " +
 				"unmounted or renamed. If the store has not uploaded yet, run `aof upload` on it",
 		}
 	case err != nil:
@@ -137,7 +137,7 @@ func knownToBucket(rows []string) []string {
 	}
 	return slices.DeleteFunc(rows, func(row string) bool {
 		label, _, _ := strings.Cut(row, "\t")
-		return slices.Contains([]string{"hot", "warm", "next", "lag", "to seal", "to cut", "to upload"}, label) ||
+		return slices.Contains([]string{"hot", "warm", "next", "lag", "to seal", "to pack", "to upload"}, label) ||
 			label == "limits" && strings.HasSuffix(row, "(settings)")
 	})
 }

@@ -73,11 +73,11 @@ func TestVerbsThatReadABucket(t *testing.T) {
 		"info orders --json":                   `"first_time"`,
 		"segments":                             "packs/",
 		"verify":                               "3 records",
-		"verify --objects":                     "all are there",
+		"verify --objects":                     "all are present",
 	} {
 		got := o.ok(append(strings.Fields(command), "--bucket", o.url)...)
 		exact := strings.HasPrefix(command, "cat")
-		if !strings.Contains(got, want) || exact && got != want || strings.Contains(got, "only here") {
+		if !strings.Contains(got, want) || exact && got != want || strings.Contains(got, "backlog") {
 			t.Errorf("aof %s prints:\n%s", command, got)
 		}
 	}
@@ -96,18 +96,18 @@ func TestBucketFlagIsRefused(t *testing.T) {
 	for command, want := range map[string]string{
 		"append orders":                  "aof append does not work with --bucket",
 		"append o":                       "--ack bucket waits for it",
-		"restore":                        "name the bucket with --from",
+		"restore":                        "specify the bucket with --from",
 		"retention run":                  "aof retention does not work with --bucket",
-		"ls --dir d":                     "--bucket and --dir exclude each other",
-		"ls --server http://localhost:1": "--bucket and --server exclude each other",
-		"cat orders --local":             "--local is about the directory",
-		"cat orders --cold none":         "--cold is about the directory",
+		"ls --dir d":                     "--bucket and --dir cannot be used together",
+		"ls --server http://localhost:1": "--bucket and --server cannot be used together",
+		"cat orders --local":             "--local applies to a store's directory",
+		"cat orders --cold none":         "--cold applies to a store's directory",
 	} {
 		c.fails(exitUsage, []string{want}, append(strings.Fields(command), "--bucket", empty)...)
 	}
 	c.fails(exitUsage, []string{"s3://bucket/prefix"}, "ls", "--bucket", "")
 	for _, url := range []string{empty, empty + "/wrong"} {
-		c.fails(exitNotFound, []string{"there is nothing of a store at " + url, "unmounted"}, "ls", "--bucket", url)
+		c.fails(exitNotFound, []string{"there is no store at " + url, "unmounted"}, "ls", "--bucket", url)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestAServerReadsNoBucketForItsCallers(t *testing.T) {
 	var out bytes.Buffer
 	a := &app{out: &out, err: &out, open: aoftest.Memory(t, nil)}
 	code := a.execute(t.Context(), []string{"ls", "--bucket", fileURL(t.TempDir())})
-	if code != exitUsage || !strings.Contains(out.String(), "--bucket and a server") {
+	if code != exitUsage || !strings.Contains(out.String(), "--bucket cannot be used through a server") {
 		t.Errorf("exit code %d: %s", code, &out)
 	}
 }
@@ -179,5 +179,5 @@ func TestABucketIsFollowed(t *testing.T) {
 	if got := strings.Join(got, ","); got != "one,orders\tone,two,four,orders\ttwo,new\tthree,orders\tfour,four" {
 		t.Errorf("got %q", got)
 	}
-	o.wantFailure(one.signal(syscall.SIGINT), interrupted, "3 records printed", "go on with --from 4")
+	o.wantFailure(one.signal(syscall.SIGINT), interrupted, "3 records printed", "continue with --from 4")
 }

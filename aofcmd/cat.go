@@ -14,85 +14,62 @@ import (
 	"github.com/aof2/aof/internal/human"
 )
 
-const catLong = `Print the records of a stream. The format raw writes each record and a newline. The
-format json writes one object per line with seq, time and data, or data_base64 if the
-record is not valid UTF-8.
+const catLong = `Print the records of a stream, one per line, up to the last one that is durable when cat
+starts. With -f, it then waits for new records until --to, --until, --limit or Ctrl-C ends it.
 
-Several streams are printed as one, in the order in which the store accepted their records.
-A name that ends in * means all streams that begin so, and '*' all there are. Each record
-follows the name of its stream and a tab. With -f, new streams are followed too. --from and
---to are for one stream. --cursor gives one cursor for all of them. Behind --after, a name
-that ends in * may mean no stream: those that it meant may be deleted by then.
+Several streams are merged in the order in which the store accepted their records, and each
+record is prefixed with its stream name and a tab. A name that ends in * matches every stream
+with that prefix, including new ones with -f. --from and --to work only with one stream.
 
 ` + catFindLong + `
 
-With --length-prefixed, each record follows its length, a 4-byte big-endian number that
-does not count itself, with nothing in between. That keeps records with any bytes apart,
-and aof append --length-prefixed accepts them. To read one:
+--since, --until and --before use the time at which the store accepted a record, to the
+millisecond. --until includes its time and --before excludes it. If the store's clock was set
+back, --since alone can also print older records. TIME is one of:
+  '2026-12-15 10:00'  optionally with seconds or a time zone: +01:00, UTC, Europe/Berlin
+  10:00, 9pm          the most recent such time
+  2026-12-15          the start of that day; also today, yesterday, friday and '15 Dec'
+  'yesterday 10:00'   a time on one of these days
+  90m, 36h, 1d12h     that long ago; also 2w, '2 hours ago' and 'last hour'
+  2026-12-15T10:00:00.25+01:00
+--since also accepts a range, such as 'yesterday 18:00 to 22:00'. If a time occurs twice
+because daylight saving time ends, --since uses the first and --until the second.
+
+With --event-time, these flags use a record's event time if it has one. Event times are not
+ordered, so cat reads to the end of the stream. It can miss a record whose event time is more
+than a day after its acceptance.
+
+--type is case-sensitive, and --type '' selects records without a type. --limit counts printed
+records, but --last counts all: --last 100 --type paid searches the last 100 records.
+
+--cursor prints a cursor on stderr at the end, and --after CURSOR resumes from it at any later
+time. One cursor covers all selected streams. If a stream was recreated or has lost the record
+at the cursor, the exit code is 1. If the next records were trimmed, it is 3.
+
+Records that are only in the bucket are downloaded; with --local, cat stops there with exit
+code 4. It stops at damaged or missing records with exit code 1. --keep-going skips both kinds,
+lists them on stderr, and exits with the same code at the end.
+
+--in-bucket prints only uploaded records, which survive the loss of the disk. It does not start
+an upload, and with -f it needs a running server. --bucket reads a bucket without its store,
+using the same cursors; with -f it makes one request per second.
+
+If another program has the store open, cat goes through that program, or reads a snapshot if
+it serves no commands. -f and --read-only take no lock. --read-only=false never uses a snapshot.
+
+With --length-prefixed, each record is preceded by its length as a 4-byte big-endian number,
+the format that aof append --length-prefixed accepts. To read one:
   Python  record = f.read(int.from_bytes(f.read(4), "big"))
   Go      binary.Read(f, binary.BigEndian, &n); record := make([]byte, n); io.ReadFull(f, record)
 
-Without -f, cat ends at the last record that is durable when it starts. While another
-program has the store open, that one runs it, or else cat reads a snapshot, as it always does
-with --read-only. With --read-only=false, it fails in the second case.
-With -f, it waits for more until --to, --until, --limit or Ctrl-C ends it, or until nobody
-reads its output any more. It then takes no lock, so that others can append, and reads a new
-snapshot each time they did; --read-only=false keeps the store for cat alone.
-
-With --bucket, cat reads the records that a store has uploaded, without that store. With -f
-it then asks the bucket for news once a second, which is one request. Cursors are the same
-as at the store.
-
-Records that are only in the bucket are fetched from there. With --local they are not: cat
-ends before the first of them, with exit code 4. It also ends before records that are
-damaged, or whose object is missing, with exit code 1. With --keep-going it leaves out all
-of these, names them on stderr, prints the rest, and exits with the same code at the end.
-
-With --in-bucket, cat prints only records that the bucket has: no lost disk or machine takes
-them back. It asks for no upload. With -f it needs a program that serves the store.
-
---since starts at the first record that the store accepted at TIME or later. If the store's
-clock went back, some records after that can be older. With --until, only those are printed
-that were accepted between the two times, whatever the clock did. --until includes its time.
---before does not: use it for whole days, one after the other. With -f, a record later than
-that ends cat. Times are those of the store's clock, to the millisecond. TIME is one of
-  '2026-12-15 10:00'  also with seconds, or with a time zone: +01:00, UTC, Europe/Berlin
-  10:00, 9pm          the last time it was that
-  2026-12-15          the beginning of that day; so are today, yesterday, friday and '15 Dec'
-  'yesterday 10:00'   a time on one of these days
-  90m, 36h, 1d12h     so long ago; also 2w, '2 hours ago' and 'last hour'
-  2026-12-15T10:00:00.25+01:00
---since also takes a span, as the web UI does: 'yesterday 18:00 to 22:00' sets --before too.
-Where the clocks were put back over a time, --since takes the first of the two, and --until
-the second. A note says so, as it does for 10:00 if that is yesterday's.
-
-With --event-time, both go by the time that whoever appended a record gave it, and by that of
-the store if there is none. These come in any order, so cat reads up to the newest record. It
-finds records whose own time is at most a day later than their acceptance.
-
-With --type, only records of that type are printed, and --type '' means those without one.
-Types are exact, in letter case too. --limit counts the records that are printed. --last
-counts all: --last 100 --type paid prints those among the last 100 that are paid. The cursor
-is behind the records that were passed.
-
---cursor prints, on stderr at the end, the cursor after the last record printed. --after
-CURSOR continues there, even years later from another process. If the stream is a
-different one by then, or has lost the record at the cursor, --after fails with exit code
-1 instead of skipping or repeating records. The code is 3 if the next records have been
-trimmed.
-
-With --format json each line is one of
+With --format json, each line is an object with data, or data_base64 if it is not valid UTF-8:
   {"seq":1,"time":"2006-01-02T15:04:05.000Z","data":"text"}
   {"seq":2,"time":"2006-01-02T15:04:05.000Z","data_base64":"/w=="}
-If the program that appended the record gave it a time of its own, that follows time as
-"event_time":"2006-01-02T15:04:05.000000007Z", and so do its "type":"paid" and its
-"headers":{"by":"Ada"}. A record of a commit of several has the place of the commit's first
-record, and its own index, "commit":{"place":7,"index":0,"records":2}. With --cursor, the line
-ends with the cursor after this record,
-"cursor":"3e1f5a9c07d2b846-1-100-9d3b0f5e6a17c284-1b76a748".
-With --file, it begins with the number of the stream, "stream":3, and where several
-streams are printed with name and number, "name":"orders","stream":3. A stream that is
-deleted and made again has another number.
+These fields are added where they apply:
+  "event_time":"2006-01-02T15:04:05.000000007Z","type":"paid","headers":{"by":"Ada"}
+  "commit":{"place":7,"index":0,"records":2}  place is the global position of its first record
+  "cursor":"3e1f5a9c07d2b846-1-100-9d3b0f5e6a17c284-1b76a748"  with --cursor
+  "name":"orders","stream":3  with several streams, or only stream (the ID) with --file
 
 ` + catFileLong
 
@@ -144,7 +121,7 @@ func (a *app) catCommand() *cobra.Command {
 	o.since.ends = &o.before
 	cmd := &cobra.Command{
 		Use:     "cat STREAM...",
-		Short:   "Print the records of streams; with -f, follow them",
+		Short:   "Print, search or follow the records of streams",
 		Long:    catLong,
 		Example: catExample,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -177,29 +154,29 @@ func (a *app) catCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.Var(&o.from, "from", "start at this seq")
+	f.Var(&o.from, "from", "start at this sequence number")
 	f.Var(&o.last, "last", "start this many records before the end")
 	f.Var(&o.since, "since", "start at the first record accepted at this time or later")
 	f.Var(&o.after, "after", "continue after this cursor")
-	f.Var(&o.to, "to", "end after this seq")
+	f.Var(&o.to, "to", "end after this sequence number")
 	f.Var(&o.until, "until", "only records accepted at this time or before")
 	f.Var(&o.before, "before", "only records accepted before this time")
-	f.BoolVar(&o.eventTime, "event-time", false, "--since, --until and --before go by the records' own times")
+	f.BoolVar(&o.eventTime, "event-time", false, "apply --since, --until and --before to event times")
 	f.StringArrayVar(&o.types, "type", nil, "only records of this `TYPE`; may be repeated")
-	f.StringVar(&o.find.text, "find", "", "only records with this `TEXT`, in any letter case, and their traces")
-	f.BoolVar(&o.find.errors, "errors", false, "only errors, and their traces")
-	f.VarP(&o.find.around, "around", "C", "also this many records before and after each hit")
-	f.Var(&o.limit, "limit", "end after this many records, or hits")
+	f.StringVar(&o.find.text, "find", "", "only records with this `TEXT` (ignoring case), with their stack traces")
+	f.BoolVar(&o.find.errors, "errors", false, "only errors, with their stack traces")
+	f.VarP(&o.find.around, "around", "C", "also print this many records before and after each match")
+	f.Var(&o.limit, "limit", "end after this many records or matches")
 	f.BoolVarP(&o.follow, "follow", "f", false, "wait for more records at the end")
 	f.BoolVar(&o.cursor, "cursor", false, "print a cursor at the end, for --after")
-	f.Var(&o.format, "format", "how to print a record")
-	f.BoolVar(&o.prefixed, "length-prefixed", false, "print each record after its 4-byte big-endian length")
+	f.Var(&o.format, "format", "the output format")
+	f.BoolVar(&o.prefixed, "length-prefixed", false, "prefix each record with its 4-byte big-endian length")
 	f.BoolVar(&o.readOnly, "read-only", false, "read a snapshot, without the store's lock")
-	f.BoolVar(&o.local, "local", false, "read nothing from the bucket")
-	f.BoolVar(&o.inBucket, "in-bucket", false, "only records that the bucket has")
-	f.BoolVar(&o.keepGoing, "keep-going", false, "leave out records that cannot be read, and go on behind them")
-	f.StringVar(&o.file, "file", "", "read only this pack or hot file, without a store")
-	f.Var(&o.stream, "stream", "with --file: print this stream only")
+	f.BoolVar(&o.local, "local", false, "do not read from the bucket")
+	f.BoolVar(&o.inBucket, "in-bucket", false, "only records that have been uploaded")
+	f.BoolVar(&o.keepGoing, "keep-going", false, "skip records that cannot be read")
+	f.StringVar(&o.file, "file", "", "read only this pack or journal file, without a store")
+	f.Var(&o.stream, "stream", "with --file: print only the stream with this ID")
 	return a.settingFlags(cmd, storeSettings)
 }
 
@@ -209,7 +186,7 @@ func (o *catOptions) ends() error {
 		return nil
 	}
 	if o.until.set {
-		return usagef("give one of them", "--until and --before exclude each other")
+		return usagef("use only one of them", "--until and --before cannot be used together")
 	}
 	o.until = o.before
 	o.until.at = o.before.at.Add(-1)
@@ -220,23 +197,27 @@ func (o *catOptions) ends() error {
 func (o *catOptions) check() error {
 	begins := given([]string{"--from", "--last", "--since", "--after"}, o.from.set, o.last.set, o.since.set, o.after.set)
 	if err := aof.Types(o.types...).Check(); err != nil {
-		return usagef("give a type as `aof cat --format json` prints it", "%s", strings.TrimPrefix(plain(err), "invalid: "))
+		return usagef("write the type as `aof cat --format json` prints it", "%s",
+			strings.TrimPrefix(plain(err), "invalid: "))
 	}
 	switch {
 	case len(begins) > 1:
-		return usagef("give one of them", "%s exclude each other", strings.Join(begins, " and "))
+		return usagef("use only one of them", "%s cannot be used together", strings.Join(begins, " and "))
 	case o.prefixed && o.format.value == "json":
-		return usagef("give one of them", "--length-prefixed and --format json exclude each other")
+		return usagef("use only one of them", "--length-prefixed and --format json cannot be used together")
 	case o.inBucket && (o.readOnly || o.file != ""):
-		return usagef("leave out --read-only and --file", "--in-bucket needs the store: its files do not tell")
+		return usagef("omit --read-only and --file",
+			"--in-bucket needs an open store, because the files do not show what is uploaded")
 	case o.from.set && o.to.set && o.to.value < o.from.value:
-		return usagef("give a --to of at least --from", "--to %d is before --from %d", o.to.value, o.from.value)
+		return usagef("use a --to of at least --from", "--to %d is before --from %d", o.to.value, o.from.value)
 	case o.after.set && o.to.set && o.to.value <= uint64(o.after.cursor.Seq):
-		return usagef("give a --to after the cursor", "--to %d is not after the cursor of --after, which is at seq %d", o.to.value, o.after.cursor.Seq)
+		return usagef("use a --to after the cursor", "--to %d is not after the cursor of --after, which is at seq %d",
+			o.to.value, o.after.cursor.Seq)
 	case o.eventTime && !o.since.set && !o.until.set:
-		return usagef("add --since or --until", "--event-time says by which times these go")
+		return usagef("add --since or --until", "--event-time has no effect without a time range")
 	case o.since.set && o.until.past(o.since.at):
-		return usagef("give an end that is not before --since", "--since %s is later than %s %s", o.since.text, map[bool]string{false: "--until", true: "--before"}[o.before.set], o.until.text)
+		return usagef("use an end that is not before --since", "--since %s is later than %s %s", o.since.text,
+			map[bool]string{false: "--until", true: "--before"}[o.before.set], o.until.text)
 	}
 	return nil
 }
@@ -390,7 +371,7 @@ func catEnded(note noter, s source, o *catOptions, p *printer, err error) error 
 	}
 	p.noteNone(note, err)
 	if o.cursor && p.at != (aof.Cursor{}) && !errors.Is(err, aof.ErrDiverged) { // no later record follows that cursor
-		note("go on with --after %s", p.at)
+		note("continue with --after %s", p.at)
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return p.explain(err)
@@ -410,8 +391,9 @@ func (o *catOptions) endKnown(s source) error {
 	}
 	return &failure{
 		code: exitDamage, err: aof.ErrCorrupt,
-		what: fmt.Sprintf("stream %s may have records behind seq %d: there is damage, and whose records it held is not known", quoteName(s.name), s.bounds.Durable),
-		do:   "restore the rest from a backup. `aof verify` shows what is damaged",
+		what: fmt.Sprintf("stream %s may have records after seq %d, because there is damage in an unknown stream",
+			quoteName(s.name), s.bounds.Durable),
+		do: "restore the rest from a backup. `aof verify` shows what is damaged",
 	}
 }
 
@@ -437,7 +419,7 @@ func (o *catOptions) plan(name string, b aof.Bounds) (aof.ReaderOptions, error) 
 		}
 	}
 	if from > end {
-		return aof.ReaderOptions{}, usagef(there, "--from %d lies in the future of stream %s", from, quoteName(name))
+		return aof.ReaderOptions{}, usagef(there, "--from %d is beyond the end of stream %s", from, quoteName(name))
 	}
 	to := aof.Seq(o.to.value)
 	if !o.follow && (to == 0 || to > b.Durable) {

@@ -13,7 +13,7 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-var goOn = regexp.MustCompile(`^aof: note: go on with --after (\S+)\n$`)
+var goOn = regexp.MustCompile(`^aof: note: continue with --after (\S+)\n$`)
 
 // seen runs cat on orders with --cursor and returns what it printed and the cursor it told.
 func (c *cli) seen(flags ...string) (records, cursor string) {
@@ -125,7 +125,8 @@ func TestAnInterruptedCatTellsTheCursor(t *testing.T) {
 	}
 	r := p.signal(syscall.SIGINT)
 	_, end := c.seen()
-	c.wantFailure(r, interrupted, "aof: note: go on with --after "+end+"\n", "6 records printed, the last was seq 10", "     go on with --after "+end+"\n")
+	c.wantFailure(r, interrupted, "aof: note: continue with --after "+end+"\n", "6 records printed, the last was seq 10",
+		"     continue with --after "+end+"\n")
 }
 
 // diverges wants both ways of looking to refuse the cursor without printing anything.
@@ -134,7 +135,7 @@ func (c *cli) diverges(cursor string, texts ...string) {
 	for _, mode := range [][]string{nil, {"--read-only"}, {"--cursor"}} {
 		r := c.run(append([]string{"cat", "orders", "--after", cursor}, mode...)...)
 		c.wantFailure(r, exitDamage, append(texts, "stream orders does not match the cursor", "start again without --after")...)
-		if r.stdout != "" || strings.Contains(r.stderr, "go on with") || strings.Contains(r.stderr, "printed") {
+		if r.stdout != "" || strings.Contains(r.stderr, "continue with") || strings.Contains(r.stderr, "printed") {
 			c.t.Errorf("%v: %+v", mode, r)
 		}
 	}
@@ -187,7 +188,8 @@ func TestACursorBeforeTrimmedRecordsSaysWhatWasMissed(t *testing.T) {
 	c.ok("trim", "orders", "--before", "7")
 	for _, mode := range [][]string{nil, {"--read-only"}, {"--cursor"}} {
 		r := c.run(append([]string{"cat", "orders", "--after", cursor}, mode...)...)
-		c.wantFailure(r, exitNotFound, "seq 4 to 6 of stream orders, right after the cursor, has been trimmed", "go on without these records with --from 7")
+		c.wantFailure(r, exitNotFound, "seq 4 to 6 of stream orders, right after the cursor, has been trimmed",
+			"continue without these records with --from 7")
 		if r.stdout != "" || strings.Contains(r.stderr, "--after") {
 			t.Errorf("%v: %+v", mode, r)
 		}

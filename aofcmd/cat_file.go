@@ -12,14 +12,10 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-const catFileLong = `With --file, cat prints the records of a single file, without a store and without a lock:
-a pack (warm/*.pack.zst, or such an object from a bucket), a hot file (journal/*.aof), or
-what zstd -d makes of a pack. These files do not contain stream names. A stream is a
-number there: aof ls --json shows it as id, and --format json prints it before seq.
-Records come in file order, in a pack one stream after the other, in a hot file as they
-were appended. --stream N prints one stream; --from, --to, --last, --since and --until
-apply to each stream separately. If bytes are damaged, cat names each damaged range on
-stderr, continues after it, and exits with 1.`
+const catFileLong = `With --file, cat reads one file without a store: a pack (*.pack.zst, from the disk or a bucket),
+a journal file (journal/*.aof), or a pack decompressed with zstd -d. Records are printed in file
+order. These files identify streams only by ID (see aof ls --json). Range flags apply to each
+stream separately. Damaged ranges are listed on stderr and skipped, and the exit code is 1.`
 
 // streamNumber is the value of --stream.
 type streamNumber struct{ number }
@@ -27,7 +23,7 @@ type streamNumber struct{ number }
 // Set parses a value from the command line.
 func (n *streamNumber) Set(s string) error {
 	if err := n.number.Set(s); err != nil || n.value != uint64(uint32(n.value)) {
-		return errors.New("wants the number of a stream: `aof ls --json` shows it as id")
+		return errors.New("must be a stream ID, as shown by `aof ls --json`")
 	}
 	return nil
 }
@@ -36,13 +32,14 @@ func (n *streamNumber) Set(s string) error {
 func (o *catOptions) checkFile() error {
 	if o.file == "" {
 		if o.stream.set {
-			return usagef("leave out --stream and name the stream, or name a file with --file", "--stream chooses among the streams of a --file")
+			return usagef("omit --stream and name the stream, or add --file", "--stream works only with --file")
 		}
 		return nil
 	}
 	store := given([]string{"--follow", "--read-only", "--local", "--cursor", "--after", "--event-time"}, o.follow, o.readOnly, o.local, o.cursor, o.after.set, o.eventTime)
 	if len(store) > 0 {
-		return usagef("leave out one of them: a file that is read alone has no store", "--file and %s exclude each other", store[0])
+		return usagef("omit one of them: --file reads a file without its store", "--file and %s cannot be used together",
+			store[0])
 	}
 	return nil
 }
@@ -78,7 +75,8 @@ func (a *app) catFile(ctx context.Context, o catOptions) error {
 	return fileVerdict(a.note, &p.printer, o.file, p.asked(damage))
 }
 
-const wantsFile = "--file wants a pack (*.pack.zst), a hot file (journal/*.aof), or what zstd -d makes of a pack"
+const wantsFile = "--file requires a pack (*.pack.zst), a journal file (journal/*.aof), " +
+	"or a pack decompressed with zstd -d"
 
 // fileFailure gives advice where a file could not be opened.
 func fileFailure(path string, err error) error {
@@ -88,7 +86,8 @@ func fileFailure(path string, err error) error {
 	case errors.Is(err, aof.ErrCorrupt):
 		return &failure{
 			code: exitDamage, what: plain(err), err: err,
-			do: "of a pack, `zstd -dc " + quoteName(path) + " > segments` gives what is before the damage, and `aof cat --file segments` reads that. Take the rest from a copy, if there is one",
+			do: "for a pack, `zstd -dc " + quoteName(path) + " > segments` extracts the data before the damage, " +
+				"and `aof cat --file segments` reads it. Recover the rest from a copy",
 		}
 	}
 	return err
@@ -97,14 +96,14 @@ func fileFailure(path string, err error) error {
 // noteFile says what cannot be seen in the records.
 func noteFile(note noter, v *aof.FileView, o catOptions) {
 	if runs := v.Runs(); len(runs) > 1 && !o.stream.set {
-		order := "one after the other"
+		order := "stream by stream"
 		if v.Kind() == aof.FileKindHot {
-			order = "as they lie in the journal"
+			order = "in journal order"
 		}
 		note("%s holds %d streams, whose records are printed %s. --stream N prints one: %s", o.file, len(runs), order, runsText(runs))
 	}
 	if !v.Sealed() {
-		note("%s is not sealed: its last records may be ones that were never acknowledged", o.file)
+		note("%s is not sealed, so its last records may never have been acknowledged", o.file)
 	}
 }
 
@@ -158,7 +157,7 @@ func (p *filePrinter) choose(runs []aof.RunInfo) ([]uint32, error) {
 	if p.o.stream.set && len(p.ids) == 0 {
 		do := "it holds no records of any stream"
 		if len(runs) > 0 {
-			do = "in it " + runsText(runs)
+			do = "in this file, " + runsText(runs)
 		}
 		return nil, &failure{code: exitNotFound, what: fmt.Sprintf("%s holds no records of stream %d", p.o.file, p.o.stream.value), do: do, err: aof.ErrNotFound}
 	}
@@ -216,7 +215,8 @@ func fileVerdict(note noter, p *printer, path string, damage []aof.FileDamage) e
 	}
 	return &failure{
 		code: exitDamage, err: aof.ErrCorrupt,
-		what: fmt.Sprintf("%s in %s. %s printed, which are all others that were asked for", isDamaged(len(damage)), path, plural(p.records, "record")),
-		do:   "take the rest from a copy: of a pack, another one may be in the bucket or on the disk",
+		what: fmt.Sprintf("%s in %s. %s printed, which is everything else that was requested", isDamaged(len(damage)), path,
+			plural(p.records, "record")),
+		do: "recover the rest from a copy: a pack may also be in the bucket or on the disk",
 	}
 }

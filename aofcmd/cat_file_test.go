@@ -182,15 +182,15 @@ func TestCatFileRefusesWhatItCannotRead(t *testing.T) {
 		{exitUsage, []string{"is neither"}, []string{"--file", filepath.Join(c.dir, "journal/current")}},
 		{exitNotFound, []string{"no such file"}, []string{"--file", text + "x"}},
 		{exitNotFound, []string{"holds no records of stream 9", "stream 2 has seq 1 to 20, stream 3 has seq 1 to 8"}, []string{"--file", path, "--stream", "9"}},
-		{exitUsage, []string{"--file and --follow exclude"}, []string{"--file", path, "-f"}},
-		{exitUsage, []string{"--file and --read-only exclude"}, []string{"--file", path, "--read-only"}},
-		{exitUsage, []string{"--file and --local exclude"}, []string{"--file", path, "--local"}},
-		{exitUsage, []string{"--file and --cursor exclude"}, []string{"--file", path, "--cursor"}},
-		{exitUsage, []string{"does not know what to do with orders"}, []string{"orders", "--file", path}},
-		{exitUsage, []string{"--stream chooses among the streams of a --file"}, []string{"orders", "--stream", "2"}},
-		{exitUsage, []string{"wants the number of a stream"}, []string{"--file", path, "--stream", "orders"}},
-		{exitUsage, []string{"wants the number of a stream"}, []string{"--file", path, "--stream", "4294967296"}},
-		{exitUsage, []string{"exclude each other"}, []string{"--file", path, "--from", "1", "--last", "2"}},
+		{exitUsage, []string{"--file and --follow cannot be used together"}, []string{"--file", path, "-f"}},
+		{exitUsage, []string{"--file and --read-only cannot be used together"}, []string{"--file", path, "--read-only"}},
+		{exitUsage, []string{"--file and --local cannot be used together"}, []string{"--file", path, "--local"}},
+		{exitUsage, []string{"--file and --cursor cannot be used together"}, []string{"--file", path, "--cursor"}},
+		{exitUsage, []string{"unexpected argument orders"}, []string{"orders", "--file", path}},
+		{exitUsage, []string{"--stream works only with --file"}, []string{"orders", "--stream", "2"}},
+		{exitUsage, []string{"must be a stream ID"}, []string{"--file", path, "--stream", "orders"}},
+		{exitUsage, []string{"must be a stream ID"}, []string{"--file", path, "--stream", "4294967296"}},
+		{exitUsage, []string{"cannot be used together"}, []string{"--file", path, "--from", "1", "--last", "2"}},
 	} {
 		c.fails(row.code, row.texts, append([]string{"cat"}, row.args...)...)
 	}
@@ -237,7 +237,8 @@ func TestCatFileTellsWhatIsDamaged(t *testing.T) {
 	if err := os.WriteFile(harmed, whole[:at+200], 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if r := c.alone(harmed); r.code != exitDone || !strings.Contains(r.stderr, "is not sealed: its last records may be ones that were never acknowledged") {
+	if r := c.alone(harmed); r.code != exitDone || !strings.Contains(r.stderr,
+		"is not sealed, so its last records may never have been acknowledged") {
 		t.Errorf("a hot file without its end: exit code %d, %s", r.code, r.stderr)
 	}
 	if err := os.WriteFile(harmed, []byte{0x28, 0xB5, 0x2F, 0xFD, 0, 0}, 0o600); err != nil {

@@ -11,15 +11,11 @@ import (
 	"github.com/aof2/aof/internal/memory"
 )
 
-const catFindLong = `With --find, only records that have the text are printed, in any letter case. With --errors,
-only those that name a level such as ERROR, FATAL, "level":"error" or a status of 5xx. A hit
-is a line with the lines that continue it in its stream, such as a stack trace, up to 200.
---around N adds N records before and after each hit, and the format raw has a line -- where
-records are left out. --limit then counts hits, and --last all records. Without a hit, a note
-says so, and the exit code is 0.
-
-On a terminal, errors and warnings have colours and the text is marked, unless NO_COLOR is
-set. Control characters in records are shown there by their numbers.`
+const catFindLong = `--find prints records that contain the text, ignoring case. --errors prints records with a level
+such as ERROR, FATAL, "level":"error" or a 5xx status. A match includes up to 200 continuation
+lines, such as a stack trace. --around N adds N records of context, with -- between groups.
+--limit then counts matches. If nothing matches, cat prints a note and exits with 0. On a
+terminal, control characters are escaped, and the output is coloured unless NO_COLOR is set.`
 
 const (
 	mostAround = 10_000
@@ -42,11 +38,11 @@ func (o *findOptions) on() bool { return o.given || o.errors }
 func (o *findOptions) check() error {
 	switch {
 	case o.given && o.text == "":
-		return usagef("give a text, or leave out --find", "the text of --find is empty")
+		return usagef("specify a text, or omit --find", "the text of --find is empty")
 	case o.around.set && !o.on():
-		return usagef("add --find or --errors", "--around needs hits")
+		return usagef("add --find or --errors", "--around works only with a search")
 	case o.around.value > mostAround:
-		return usagef("choose more records with --since and --until", "--around is at most %d", mostAround)
+		return usagef("select more records with --since and --until", "--around is at most %d", mostAround)
 	}
 	return nil
 }
@@ -248,14 +244,14 @@ func (h *hits) show(p *printer, r *aof.Record, index uint64) error {
 func (h *hits) noteEnd(note noter, printed uint64, ended error) {
 	switch {
 	case h.cut:
-		note("some records before a hit are left out: cat holds at most %d MiB of them", heldBytes>>20)
+		note("some records before a match were omitted: cat buffers at most %d MiB of context", heldBytes>>20)
 	case printed > 0 || ended != nil && !errors.Is(ended, io.EOF):
 	case h.errors && h.text != nil:
 		note("no error with that text among %s", plural(h.seen, "record"))
 	case h.errors:
 		note("no error among %s", plural(h.seen, "record"))
 	default:
-		note("no hit among %s", plural(h.seen, "record"))
+		note("no match among %s", plural(h.seen, "record"))
 	}
 }
 

@@ -45,7 +45,7 @@ func (c *cli) finds(where ...string) {
 		c.shows(want, slices.Concat([]string{"cat"}, where, strings.Fields(flags))...)
 	}
 	r := c.run(slices.Concat([]string{"cat", "--find", "nothing"}, where)...)
-	if r.code != exitDone || r.stdout != "" || !strings.Contains(r.stderr, "no hit among 10 records") {
+	if r.code != exitDone || r.stdout != "" || !strings.Contains(r.stderr, "no match among 10 records") {
 		c.t.Errorf("without a hit: %+v", r)
 	}
 }
@@ -70,7 +70,7 @@ func TestHitsAreFoundWhereverTheRecordsAre(t *testing.T) {
 	if got := c.ok("cat", "web", "--find", "pay", "-C", "1", "--format", "json"); strings.Count(got, "\n") != 8 {
 		t.Errorf("as JSON: %s", got)
 	}
-	c.fails(exitUsage, []string{"--around needs hits"}, "cat", "web", "-C", "1")
+	c.fails(exitUsage, []string{"--around works only with a search"}, "cat", "web", "-C", "1")
 	c.fails(exitUsage, []string{"is empty"}, "cat", "web", "--find", "")
 	c.fails(exitUsage, []string{"at most 10000"}, "cat", "web", "--errors", "-C", "10001")
 }

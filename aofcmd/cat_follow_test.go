@@ -46,7 +46,7 @@ func TestAStreamOfARunningProgramIsFollowed(t *testing.T) {
 		appendAll("16")
 		wants("16")
 		r := endless.signal(syscall.SIGINT)
-		c.wantFailure(r, interrupted, "interrupted: 7 records printed, the last was seq 16", "go on with --from 17")
+		c.wantFailure(r, interrupted, "interrupted: 7 records printed, the last was seq 16", "continue with --from 17")
 		if strings.Contains(r.stderr, "aof: note: ") {
 			t.Errorf("it is no news that a program uses the store:\n%s", r.stderr)
 		}
@@ -58,7 +58,7 @@ func TestFollowingWhatIsNotThere(t *testing.T) {
 	t.Parallel()
 	c := ten(t)
 	c.fails(exitNotFound, []string{"there is no stream others"}, "cat", "others", "-f", "--read-only")
-	c.fails(exitUsage, []string{"--from 20 lies in the future"}, "cat", "orders", "-f", "--read-only", "--from", "20")
+	c.fails(exitUsage, []string{"--from 20 is beyond the end"}, "cat", "orders", "-f", "--read-only", "--from", "20")
 	if got := c.ok("cat", "orders", "-f", "--read-only", "--limit", "2"); got != "1\n2\n" {
 		t.Errorf("got %q", got)
 	}

@@ -38,7 +38,7 @@ func (g *gaps) pass(r recordReader, err error) bool {
 	if g.end != 0 {
 		to = min(to, g.end)
 	}
-	g.note("left out: %s: %s", seqRange(from, to), plain(err))
+	g.note("skipped %s: %s", seqRange(from, to), plain(err))
 	g.records += uint64(to - from + 1)
 	if g.first == nil {
 		g.first = err
@@ -51,7 +51,7 @@ func (g *gaps) text() string {
 	if g.records == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", %d left out", g.records)
+	return fmt.Sprintf(", %d skipped", g.records)
 }
 
 // verdict is the failure that it is not to have printed everything.
@@ -62,6 +62,7 @@ func (g *gaps) verdict(printed uint64) error {
 	why := classify(g.first)
 	return &failure{
 		code: why.code, err: g.first, do: why.do,
-		what: fmt.Sprintf("%s left out, because they cannot be read. %s printed, which are all others that were asked for", plural(g.records, "record"), plural(printed, "record")),
+		what: fmt.Sprintf("%s could not be read. %s printed, which is everything else that was requested",
+			plural(g.records, "record"), plural(printed, "record")),
 	}
 }

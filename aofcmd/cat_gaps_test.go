@@ -35,17 +35,17 @@ func TestCatGoesOnBehindWhatCannotBeReadIfAsked(t *testing.T) {
 	}
 	for _, mode := range []string{"--read-only", "--read-only=false"} {
 		r := c.run("cat", "orders", "--keep-going", mode)
-		c.wantFailure(r, exitDamage, "left out: seq 1 to ", "left out, because they cannot be read", "records printed, which are all others")
+		c.wantFailure(r, exitDamage, "skipped seq 1 to ", "could not be read. ", "records printed, which is everything else")
 		if r.stdout != want {
 			t.Errorf("%s: %d bytes printed, want %d", mode, len(r.stdout), len(want))
 		}
-		if got := strings.Count(r.stderr, "aof: note: left out: "); got != 2 {
+		if got := strings.Count(r.stderr, "aof: note: skipped "); got != 2 {
 			t.Errorf("%s: %d gaps are named:\n%s", mode, got, r.stderr)
 		}
 		c.fails(exitDamage, []string{"--keep-going"}, "cat", "orders", mode)
 	}
 	r := c.run("cat", "orders", "--keep-going", "--local")
-	c.wantFailure(r, exitUnavailable, "left out, because they cannot be read")
+	c.wantFailure(r, exitUnavailable, "could not be read. ")
 	if r.stdout == "" || !strings.HasSuffix(c.records("orders"), r.stdout) {
 		t.Errorf("--local prints %d bytes, which are not the end of the stream", len(r.stdout))
 	}

@@ -24,7 +24,8 @@ func (o *catOptions) ofOne() []string {
 
 func (o *catOptions) checkMany() error {
 	if of := o.ofOne(); len(of) > 0 {
-		return usagef("name one stream, or choose records with --since, --until, --last and --limit", "%s is for one stream, and these may be several", of[0])
+		return usagef("name one stream, or select records with --since, --until, --last and --limit",
+			"%s works only with one stream, and these names may match several", of[0])
 	}
 	return nil
 }
@@ -221,12 +222,13 @@ func (c *manyCat) ended(err error) error {
 	if errors.Is(err, aof.ErrDiverged) && p.records == 0 {
 		return &failure{
 			code: exitDamage, err: err, what: "this store does not match the cursor: " + plain(err),
-			do: "check the results from records up to there, which this store may not have, then start again without --after",
+			do: "check any results derived from records up to the cursor, which this store may not have, " +
+				"then start again without --after",
 		}
 	}
 	p.noteNone(c.note, err)
 	if o.cursor && p.position != (aof.Position{}) && !errors.Is(err, aof.ErrDiverged) { // no later record follows that cursor
-		c.note("go on with --after %s", p.position)
+		c.note("continue with --after %s", p.position)
 	}
 	if err != nil {
 		return p.explain(err)
@@ -236,7 +238,7 @@ func (c *manyCat) ended(err error) error {
 	}
 	return &failure{
 		code: exitDamage, err: aof.ErrCorrupt,
-		what: "there may be more records: there is damage, and whose records it held is not known",
+		what: "there may be more records, because there is damage in an unknown stream",
 		do:   "restore the rest from a backup. `aof verify` shows what is damaged",
 	}
 }

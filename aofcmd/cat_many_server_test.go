@@ -25,7 +25,7 @@ func TestSeveralStreamsAreFollowedOverACrash(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
-	if r := follower.wait(); r.code != exitDone || !strings.Contains(r.stderr, "note: go on with --after ") {
+	if r := follower.wait(); r.code != exitDone || !strings.Contains(r.stderr, "note: continue with --after ") {
 		t.Errorf("%+v", r)
 	}
 	for _, flag := range []string{"--keep-going", "--local"} {

@@ -52,7 +52,7 @@ func TestCatPrintsSeveralStreamsInTheOrderOfTheirRecords(t *testing.T) {
 		c.fails(exitNotFound, []string{`there is no stream "x*"`}, "cat", "x*")
 		c.fails(exitNotFound, []string{`there is no stream "*b1"`, "only at the end of a name"}, "cat", "*b1")
 		for _, flag := range []string{"--from", "--to"} {
-			c.fails(exitUsage, []string{flag + " is for one stream"}, "cat", "web1", "db", flag, "1")
+			c.fails(exitUsage, []string{flag + " works only with one stream"}, "cat", "web1", "db", flag, "1")
 		}
 		if got := c.ok("cat", "db", "web1", "--length-prefixed", "--limit", "1"); got != "\x00\x00\x00\x011" {
 			t.Errorf("%s: %q", how, got)
@@ -121,7 +121,7 @@ func TestCatOfSeveralStreamsGoesOnBehindDamage(t *testing.T) {
 	r := c.run("cat", "*", "--local")
 	c.wantFailure(r, exitUnavailable, "--keep-going")
 	r = c.run("cat", "*", "--local", "--keep-going")
-	c.wantFailure(r, exitUnavailable, "left out: seq 1 to ", "left out, because they cannot be read")
+	c.wantFailure(r, exitUnavailable, "skipped seq 1 to ", "could not be read. ")
 	if !strings.HasSuffix(r.stdout, "\nzebra\tmore\n") || strings.Count(r.stdout, "\norders\t") == 0 {
 		t.Errorf("%d bytes printed: %.100q", len(r.stdout), r.stdout)
 	}
@@ -155,7 +155,7 @@ func TestCatOfSeveralStreamsGoesOnAtACursor(t *testing.T) {
 		other := newCLI(t)
 		other.appended("a b a c")
 		other.fails(exitDamage, []string{"does not match the cursor", "from another store"}, "cat", "*", "--after", cursor)
-		c.fails(exitUsage, []string{"--from is for one stream"}, "cat", "x*", "--from", "1")
+		c.fails(exitUsage, []string{"--from works only with one stream"}, "cat", "x*", "--from", "1")
 	}
 }
 

@@ -241,28 +241,28 @@ func (p *printer) explain(err error) error {
 	}
 	switch unreadable := errors.Is(err, aof.ErrCorrupt) || errors.Is(err, aof.ErrNotLocal); {
 	case p.named && unreadable:
-		s.do = "leave out all records that cannot be read with --keep-going"
+		s.do = "skip unreadable records with --keep-going"
 		return s
 	case p.position != (aof.Position{}):
-		s.do = "go on with --after " + p.progress()
+		s.do = "continue with --after " + p.progress()
 		return s
 	}
 	if p.records > 0 {
 		s.far += fmt.Sprintf(", the last was seq %d", p.last)
-		s.do = fmt.Sprintf("go on with --from %d", p.last+1)
+		s.do = fmt.Sprintf("continue with --from %d", p.last+1)
 		if p.cursors {
-			s.do = "go on with --after " + p.progress()
+			s.do = "continue with --after " + p.progress()
 		}
 	} else {
 		s.do = "run the same command again"
 	}
 	var far *aof.NotLocalError
 	if errors.As(err, &far) {
-		s.do = fmt.Sprintf("read on behind them with --from %d, or leave out all such records with --keep-going", far.Last+1)
+		s.do = fmt.Sprintf("continue after them with --from %d, or skip all such records with --keep-going", far.Last+1)
 	}
 	var damage *aof.CorruptError
 	if errors.As(err, &damage) && damage.Last > 0 {
-		s.do = fmt.Sprintf("read on behind the damage with --from %d, or behind all damage with --keep-going", damage.Last+1)
+		s.do = fmt.Sprintf("continue after the damage with --from %d, or skip all damage with --keep-going", damage.Last+1)
 	}
 	return s
 }

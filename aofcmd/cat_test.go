@@ -115,8 +115,10 @@ func TestCatPrintsTheAskedRecords(t *testing.T) {
 func TestCatRefusesRecordsThatAreNotThere(t *testing.T) {
 	t.Parallel()
 	c := ten(t)
-	c.fails(exitUsage, []string{"--from 12 lies in the future of stream orders", "holds seq 1 to 10, and the next will be seq 11"}, "cat", "orders", "--from", "12")
-	c.fails(exitUsage, []string{"--from 18446744073709551615 lies in the future"}, "cat", "orders", "--from", "18446744073709551615")
+	c.fails(exitUsage, []string{"--from 12 is beyond the end of stream orders", "holds seq 1 to 10, " +
+		"and the next will be seq 11"}, "cat", "orders", "--from", "12")
+	c.fails(exitUsage, []string{"--from 18446744073709551615 is beyond the end"}, "cat", "orders", "--from",
+		"18446744073709551615")
 	c.ok("trim", "orders", "--before", "4")
 	c.fails(exitNotFound, []string{"record 3 of stream orders has been trimmed", "holds seq 4 to 10"}, "cat", "orders", "--from", "3")
 	c.fails(exitNotFound, []string{"has been trimmed"}, "cat", "orders", "--from", "3", "--read-only")
@@ -210,7 +212,7 @@ func TestCatFollowsUntilInterrupted(t *testing.T) {
 		}
 	}
 	r := p.signal(syscall.SIGINT)
-	c.wantFailure(r, interrupted, "aof: interrupted: 3 records printed, the last was seq 10", "go on with --from 11")
+	c.wantFailure(r, interrupted, "aof: interrupted: 3 records printed, the last was seq 10", "continue with --from 11")
 	if r.stdout != "" {
 		t.Errorf("more on stdout: %q", r.stdout)
 	}
@@ -267,7 +269,7 @@ func TestAFullOutputIsAnIOError(t *testing.T) {
 		}
 		cmd := c.command(args...)
 		cmd.Stdout = full
-		c.wantFailure(c.finish(cmd), exitIO, "write the output: ", "no space left on device", "room for the output")
+		c.wantFailure(c.finish(cmd), exitIO, "write the output: ", "no space left on device", "space for the output")
 		full.Close()
 	}
 }

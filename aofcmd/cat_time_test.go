@@ -258,7 +258,8 @@ func TestADateIsThatOfAKnownTimeZone(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"2020-01-03", "2020-01-03 10:00", "10:00", "yesterday"} {
-		c.wantFailure(since("Pacific/Kiritimat", text), exitUsage, "TZ is Pacific/Kiritimat, which is none", "write the time zone behind the time")
+		c.wantFailure(since("Pacific/Kiritimat", text), exitUsage, "TZ is Pacific/Kiritimat, which is not a time zone",
+			"add a time zone")
 	}
 	if r := since("Pacific/Kiritimat", "2020-01-03 00:00 UTC"); r.code != exitDone || r.stdout != "2\n3\n" {
 		t.Errorf("a time with its time zone: %+v", r)

@@ -31,9 +31,9 @@ func (c *typeChoice) noteNone(note noter, printed uint64, ended error) {
 	switch {
 	case c.list == nil || printed > 0 || ended != nil && !errors.Is(ended, io.EOF):
 	case c.alike != "":
-		note("no record there has such a type, but some have the type %q: types are exact, in letter case too", c.alike)
+		note("no record has that type, but some have the type %q: types are case-sensitive", c.alike)
 	default:
-		note("no record there has such a type. Types are exact, in letter case too")
+		note("no record has that type. Types are case-sensitive")
 	}
 }
 

@@ -82,6 +82,6 @@ func noteOwnTimes(ctx context.Context, note noter, o *catOptions, p *printer, ne
 	}
 	defer func() { _ = r.Close() }() // it was only read from
 	if record, err := r.Next(ctx); err == nil && !record.EventTime.IsZero() {
-		note("no record was accepted then. To go by the times that the records have of their own, add --event-time")
+		note("no record was accepted in that period. To search by event time, add --event-time")
 	}
 }

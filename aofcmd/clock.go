@@ -91,7 +91,7 @@ func zoneHere() (here *time.Location, unknown string) {
 	}
 	if tz, set := os.LookupEnv("TZ"); set {
 		if name := strings.TrimPrefix(tz, ":"); name != "" && name != "UTC" && name != "UTC0" {
-			return nil, "TZ is " + quoteName(tz) + ", which is none"
+			return nil, "TZ is " + quoteName(tz) + ", which is not a time zone"
 		}
 		return time.UTC, ""
 	}

@@ -110,7 +110,8 @@ func TestRecordsAreShownAndPrintedFromTheBucket(t *testing.T) {
 		if info.Cold == 0 || info.Cold >= info.Warm || info.FirstTime != nil || info.LastTime == nil || info.Problem == "" {
 			t.Errorf("%+v", info)
 		}
-		c.wantText(c.ok("info", name), "\ncold      ", " in the bucket only; the oldest is packs/", "not all known: records that are in the bucket only are not read")
+		c.wantText(c.ok("info", name), "\ncold      ", " in the bucket only; the oldest is packs/",
+			"not all known: records that are only in the bucket are not read")
 	}
 	local, all := decode[verifyReport](t, c.ok("verify", "--json")), decode[verifyReport](t, c.ok("verify", "--tier", "all", "--json"))
 	if !local.OK || !all.OK || local.NotRead < 5 || all.NotRead != 0 || all.Records <= local.Records {
@@ -146,7 +147,9 @@ func TestRecordsAreShownAndPrintedFromTheBucket(t *testing.T) {
 
 	// Where nobody wants the bucket to be read, what is only there is named.
 	for _, args := range [][]string{{"cat", "orders", "--local"}, {"cat", "orders", "--local", "--read-only"}} {
-		c.fails(exitUnavailable, []string{`stream "orders": records 1..`, "are not on the local disk", "leave out --local", "read on behind them with --from "}, args...)
+		c.fails(exitUnavailable,
+			[]string{`stream "orders": records 1..`, "are not on the local disk", "omit --local", "continue after them " +
+				"with --from "}, args...)
 	}
 	n := strings.Count(c.records("orders"), "\n")
 	if got := c.ok("cat", "orders", "--local", "--last", "1"); got != warmRecord("orders", n)+"\n" {
@@ -154,7 +157,8 @@ func TestRecordsAreShownAndPrintedFromTheBucket(t *testing.T) {
 	}
 	// Without the bucket, what is only there is not lost, and it is said how to get at it.
 	c.fails(exitUnavailable, []string{"the store was opened without one", "name the bucket with --cold URL"}, "cat", "orders", "--cold", "none")
-	c.fails(exitUsage, []string{"the bucket cannot be read, because no setting names a bucket", "--cold URL"}, "verify", "--tier", "all", "--cold", "none")
+	c.fails(exitUsage, []string{"the bucket cannot be read, because no bucket is configured", "--cold URL"}, "verify",
+		"--tier", "all", "--cold", "none")
 }
 
 // What was appended is in the bucket when upload ends, and a restore from it alone has
@@ -202,7 +206,8 @@ func TestUploadThenRestoreHasEveryRecord(t *testing.T) {
 	if r2.code != exitDone {
 		t.Errorf("an append of the former owner: %+v", r2)
 	}
-	c.fails(exitUnavailable, []string{"the bucket is not this store's", "nothing more is uploaded", "whether --cold names the right one"}, "upload")
+	c.fails(exitUnavailable,
+		[]string{"the bucket is not this store's", "nothing more is uploaded", "that --cold is correct"}, "upload")
 	if got := c.ok2("cat", "orders"); got != want["orders"]+"one more\n" {
 		t.Errorf("the former owner has %d bytes, want %d", len(got), len(want["orders"]))
 	}
@@ -281,7 +286,8 @@ func TestABucketThatIsNotWhatItWas(t *testing.T) {
 		}
 		url := fileURL(copied)
 		for range 2 {
-			c.fails(exitDamage, []string{"1 object that the store needs is missing", first.Key, "copy the rest from the bucket", "--new-bucket"}, "upload", "--cold", url)
+			c.fails(exitDamage, []string{"1 required object is missing", first.Key, "copy the rest from the store's " +
+				"previous bucket", "--new-bucket"}, "upload", "--cold", url)
 		}
 		r := c.run("verify", "--objects", "--json", "--cold", url)
 		c.wantFailure(r, exitDamage, "1 object is missing", "aof upload")
@@ -292,13 +298,14 @@ func TestABucketThatIsNotWhatItWas(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.ok("upload", "--cold", url)
-		c.wantText(c.ok("verify", "--objects", "--cold", url), "all are there")
-		c.fails(exitUsage, []string{"neither STREAM nor --tier"}, "verify", "orders", "--objects", "--cold", url)
-		c.fails(exitUsage, []string{"no setting names a bucket"}, "verify", "--objects", "--cold", "none")
+		c.wantText(c.ok("verify", "--objects", "--cold", url), "all are present")
+		c.fails(exitUsage, []string{"cannot be used with STREAM or --tier"}, "verify", "orders", "--objects", "--cold", url)
+		c.fails(exitUsage, []string{"no bucket is configured"}, "verify", "--objects", "--cold", "none")
 	})
 	t.Run("it is a file", func(t *testing.T) {
 		c, _ := elsewhere(t)
-		c.fails(exitUnavailable, []string{"the bucket cannot be opened", "put right what is named there"}, "cat", "orders", "--cold", fileURL(c.file("bucket", "no directory")))
+		c.fails(exitUnavailable, []string{"the bucket cannot be opened", "correct that problem"}, "cat", "orders", "--cold",
+			fileURL(c.file("bucket", "no directory")))
 	})
 	for what, harm := range map[string]func(path string) error{
 		"deleted":   os.Remove,
@@ -313,7 +320,8 @@ func TestABucketThatIsNotWhatItWas(t *testing.T) {
 			}
 			url := fileURL(copied)
 			r := c.run("verify", "--tier", "all", "--json", "--cold", url)
-			c.wantFailure(r, exitDamage, "damaged", "all other records can be read", "`aof mend BACKUP --tier all` takes the rest from a backup")
+			c.wantFailure(r, exitDamage, "damaged", "all other records can be read",
+				"`aof repair BACKUP --tier all` recovers the rest from a backup")
 			lost := map[string]aof.Seq{}
 			for _, d := range decode[verifyReport](t, r.stdout).Damage {
 				if d.File != p.Key || d.Stream == "" || d.First == 0 {
@@ -322,7 +330,7 @@ func TestABucketThatIsNotWhatItWas(t *testing.T) {
 				lost[d.Stream] = max(lost[d.Stream], d.Last)
 			}
 			r = c.run("cat", "orders", "--read-only", "--cold", url)
-			c.wantFailure(r, exitDamage, p.Key, "read on behind the damage with --from ")
+			c.wantFailure(r, exitDamage, p.Key, "continue after the damage with --from ")
 			if what == "deleted" {
 				c.wantText(r.stderr, "there is no such object")
 			}
@@ -338,7 +346,9 @@ func TestABucketThatIsNotWhatItWas(t *testing.T) {
 			if what == "flipped" { // has its size: whoever reads it finds out
 				into.ok("restore", "--from", url)
 			} else {
-				into.fails(exitDamage, []string{"1 object that the store needs is missing from the bucket or has another size", p.Key, "put them back from a copy of the bucket, or restore the rest with --incomplete"}, "restore", "--from", url)
+				into.fails(exitDamage,
+					[]string{"1 required object is missing from the bucket or has the wrong size", p.Key, "put them back from a " +
+						"copy of the bucket, or restore the rest with --incomplete"}, "restore", "--from", url)
 				left := decode[restoreReport](t, into.ok("restore", "--from", url, "--incomplete", "--json"))
 				if len(left.Missing) != 1 || left.Missing[0].Key != p.Key {
 					t.Errorf("%+v", left)
@@ -368,8 +378,10 @@ func TestADamagedHeadOfABucket(t *testing.T) {
 func TestARestoreBesideTheOwnerAndOverAStore(t *testing.T) {
 	t.Parallel()
 	c, bucket := frozen(t)
-	c.fails(exitUsage, []string{"not empty", "name the directory to restore into with --dir"}, "restore", "--from", fileURL(bucket))
-	c.fails(exitNotFound, []string{"no object", "--from names the bucket together with the prefix"}, "restore", "--from", fileURL(bucket)+"/packs", "--dir", filepath.Join(t.TempDir(), "r"))
+	c.fails(exitUsage, []string{"not empty", "choose the directory to restore into with --dir"}, "restore", "--from",
+		fileURL(bucket))
+	c.fails(exitNotFound, []string{"no object", "--from must include the prefix"}, "restore", "--from",
+		fileURL(bucket)+"/packs", "--dir", filepath.Join(t.TempDir(), "r"))
 	holder := c.hold()
 	other := newCLI(t)
 	other.ok("restore", "--from", fileURL(bucket))
@@ -385,9 +397,12 @@ func TestARestoreBesideTheOwnerAndOverAStore(t *testing.T) {
 func TestUploadNeedsABucket(t *testing.T) {
 	t.Parallel()
 	c := ten(t)
-	c.fails(exitUsage, []string{"nothing can be uploaded, because no setting names a bucket", "--cold URL", "AOF_COLD"}, "upload")
-	c.fails(exitUsage, []string{"hot_only keeps files from being cut", "leave out hot_only"}, "upload", "--cold", fileURL(t.TempDir()), "--hot-only")
-	c.fails(exitUsage, []string{`invalid argument "s3://...@b/p" for "--cold" flag`, "wants the URL of a bucket"}, "upload", "--cold", "s3://key:hush@b/p")
+	c.fails(exitUsage, []string{"nothing can be uploaded, because no bucket is configured", "--cold URL", "AOF_COLD"},
+		"upload")
+	c.fails(exitUsage, []string{"hot_only prevents compression", "turn off hot_only"}, "upload", "--cold",
+		fileURL(t.TempDir()), "--hot-only")
+	c.fails(exitUsage, []string{`invalid argument "s3://...@b/p" for "--cold" flag`, "must be the URL of a bucket"},
+		"upload", "--cold", "s3://key:hush@b/p")
 	c.fails(exitUsage, []string{`unknown setting "endpont": did you mean "endpoint"?`}, "upload", "--cold", "s3://b/p?endpont=x")
 }
 
@@ -429,7 +444,7 @@ func TestAFencedStoreIsToldOfInANote(t *testing.T) {
 		failed        error
 		want          string
 	}{
-		{true, false, nil, "aof: note: nothing is uploaded: the bucket is not this store's: taken\n"},
+		{true, false, nil, "aof: note: uploads are failing: the bucket is not this store's: taken\n"},
 		{true, false, fmt.Errorf("%w: taken", aof.ErrFenced), ""},
 		{false, false, nil, ""},
 		{true, true, nil, ""},

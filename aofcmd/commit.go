@@ -19,29 +19,27 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-const commitLong = `Append records to several streams, all or nothing, if all conditions hold. FILE has the
-commit as JSON, the same as for POST /v1/commits. "-" is stdin.
+const commitLong = `Append records to several streams atomically, if all conditions hold. FILE ("-" for stdin)
+contains the commit as JSON, in the format of POST /v1/commits:
   {"if":     [{"stream":"course-7","next":25}, {"stream":"closed-7","absent":true}],
    "append": [{"stream":"course-7",  "records":[{"data":"ann"}]},
               {"stream":"student-3", "records":[{"data":"course-7","type":"enrolled"}]}]}
 
-A condition names a stream, which need not get records, and has one of these:
-  next    the seq that its next record gets. 1 also holds if there is no such stream
-  after   a cursor: this very stream has nothing behind it. A stream that was deleted and
-          made again is another one. cat --cursor prints cursors, and so does --json here
-  absent  true: there is no stream of that name
+A condition can name any stream, and has one of these fields:
+  next    the sequence number of its next record; 1 also holds if the stream does not exist
+  after   a cursor: the stream has no later records, and has not been deleted and recreated
+  absent  true: the stream does not exist
 
-A record has data or data_base64, and may have event_time, type and headers. A missing
-stream is created, with the metadata_base64 and the retention of its part. A part with
-"must_exist":true creates none. A missing store is created if the commit can succeed there.
+A record has data or data_base64, and optionally event_time, type and headers. A missing stream
+is created with the metadata_base64 and retention of its part, unless the part has
+"must_exist":true. A missing store is created if the commit can succeed in it.
 
-The exit code is 0 only if the commit is durable, or with --ack bucket in the bucket too.
-It is 1 if a condition has failed, and 2 if FILE is no commit: then nothing was appended.
-If the answer of a server is lost, it is 4, and stderr says that the commit may be there.
+The exit code is 0 only if the commit is durable (and uploaded, with --ack bucket). It is 1 if
+a condition failed and 2 if FILE is invalid; in both cases nothing was appended. If the server's
+response is lost, it is 4, and the commit may have been applied.
 
-With --json, cursor is behind the last record of a part. failed has every condition that
-has failed: its index from 0, whether its stream exists, and the next record there.
-diverged says that the cursor is of another stream of that name, or of another history:
+With --json, cursor points after the last record of a part. failed lists the failed conditions,
+indexed from 0. diverged means that the cursor belongs to another stream or another history:
   {"parts":[{"stream":"s","first":25,"last":25,"cursor":"..."}],"records":1,"bytes":3,"seconds":0.01}
   {"parts":[],"records":0,"bytes":0,"seconds":0,"failed":[{"index":0,
    "condition":{"stream":"s","after":"..."},"exists":true,"next":3,"diverged":true}]}`
@@ -60,13 +58,13 @@ func commitCommand(a *app) *cobra.Command {
 	ack := oneOf{value: "durable", choices: []string{"durable", "bucket"}}
 	cmd := &cobra.Command{
 		Use:     "commit FILE",
-		Short:   "Append to several streams, all or nothing, under conditions",
+		Short:   "Append to several streams atomically, with optional conditions",
 		Long:    commitLong,
 		Example: commitExample,
 		Args:    arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if a.open != nil { // the route checks the rights for each stream
-				return usagef("send the commit to POST /v1/commits", "aof commit does not run as a command of a server")
+				return usagef("send the commit to POST /v1/commits", "aof commit cannot be forwarded to a server as a command")
 			}
 			commit, err := readCommit(cmd.Context(), a, args[0])
 			if err != nil {
@@ -79,7 +77,7 @@ func commitCommand(a *app) *cobra.Command {
 			return runCommit(cmd.Context(), a, commit)
 		},
 	}
-	cmd.Flags().Var(&ack, "ack", "end when the commit is on the disk, or in the bucket too")
+	cmd.Flags().Var(&ack, "ack", "wait until the commit is on the disk, or also in the bucket")
 	return a.jsonFlag(a.changeFlags(cmd))
 }
 
@@ -89,7 +87,7 @@ const mostCommit = 256 << 20
 // readCommit reads the whole input before any store is opened.
 func readCommit(ctx context.Context, a *app, file string) (*aof.Commit, error) {
 	if info, err := os.Stat(file); err == nil && info.IsDir() && file != "-" {
-		return nil, usagef("name the file with the commit, and the store with --dir", "%s is a directory", file)
+		return nil, usagef("specify the file with the commit, and the store with --dir", "%s is a directory", file)
 	}
 	ins, err := a.openInputs([]string{file})
 	if err != nil {
@@ -107,7 +105,7 @@ func readCommit(ctx context.Context, a *app, file string) (*aof.Commit, error) {
 			text, err = append(text, c.Data...), c.Err
 		}
 		if len(text) > mostCommit {
-			return nil, usagef("`aof append` takes input of any size", "%s has more than %s, and is no commit",
+			return nil, usagef("use `aof append` for input of any size", "%s is larger than %s, the limit for a commit",
 				ins[0].name, sizeText(mostCommit))
 		}
 	}
@@ -116,7 +114,7 @@ func readCommit(ctx context.Context, a *app, file string) (*aof.Commit, error) {
 	}
 	commit, err := wire.ParseCommit(text, math.MaxInt, func(int64) error { return nil })
 	if err != nil {
-		return nil, usagef("nothing was appended. `aof commit --help` shows a commit", "%s: %v", ins[0].name, err)
+		return nil, usagef("nothing was appended. See `aof commit --help` for the format", "%s: %v", ins[0].name, err)
 	}
 	for i := range commit.Append {
 		if err := checkAppendedName(commit.Append[i].Stream); err != nil {
@@ -220,7 +218,7 @@ func endCommit(a *app, commit *aof.Commit, receipt aof.Receipt, began time.Time,
 		}
 		return &failure{
 			code: exitDamage, err: err, what: plain(refused),
-			do: "nothing was appended. Read what is new in these streams, then decide again",
+			do: "nothing was appended. Read the new records in these streams before you retry",
 		}
 	case errors.Is(err, aof.ErrTooLarge):
 		do := "nothing was appended. Split the commit, or raise max_batch or max_record: `aof config` shows them"
@@ -239,18 +237,18 @@ func endCommit(a *app, commit *aof.Commit, receipt aof.Receipt, began time.Time,
 
 // unsettledCommit says what is known of a commit that must not be repeated blindly.
 func unsettledCommit(receipt aof.Receipt, durable bool, err error) *stoppedError {
-	const look = "look at the end of one of its streams before you repeat it: `aof cat STREAM --last 10`"
+	const look = "before you repeat it, check the end of one of its streams: `aof cat STREAM --last 10`"
 	if len(receipt.Parts) == 0 {
 		return &stoppedError{
-			far: "the commit may have been applied, as a whole, or not at all", do: look,
+			far: "the commit was applied either completely or not at all", do: look,
 			err: &failure{code: exitUnavailable, err: err, what: plain(err), do: look},
 		}
 	}
 	p := receipt.Parts[0]
 	where := fmt.Sprintf("Its first part is %s of stream %s", seqRange(p.First, p.Last), quoteName(p.Stream))
 	if durable {
-		const do = "do not repeat it: `aof upload` puts it into the bucket"
-		return &stoppedError{far: "the commit is durable, and not known to be in the bucket. " + where, do: do, err: err}
+		const do = "do not repeat it: run `aof upload` to upload it"
+		return &stoppedError{far: "the commit is durable, but not known to be in the bucket. " + where, do: do, err: err}
 	}
-	return &stoppedError{far: "the commit was accepted, and is not known to be durable. " + where, do: look, err: err}
+	return &stoppedError{far: "the commit was accepted, but is not known to be durable. " + where, do: look, err: err}
 }

@@ -80,7 +80,8 @@ func TestACommitSaysThatItsAnswerWasLostOrTheServerIsTooOld(t *testing.T) {
 	c.must(err)
 	const commit = `{"append":[{"stream":"orders","records":[{"data":"two"}]}]}`
 	c.wantFailure(run(t, at, "old", commit, "commit", "-"), exitUnavailable, "too old for commits")
-	c.wantFailure(run(t, at, "lose", commit, "commit", "-"), exitUnavailable, "may have been applied", "before you repeat")
+	c.wantFailure(run(t, at, "lose", commit, "commit", "-"), exitUnavailable, "applied either completely or not at all",
+		"before you repeat")
 	if got := run(t, f.url, "all", "", "cat", "orders"); got.stdout != "one\ntwo\n" {
 		t.Errorf("%+v", got)
 	}

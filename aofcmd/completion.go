@@ -44,18 +44,17 @@ func (a *app) completionCommand() *cobra.Command {
 	names := strings.Join(shellNames(), "|")
 	return &cobra.Command{
 		Use:   "completion " + names,
-		Short: "Print a script that completes verbs, flags and stream names",
-		Long: `Print a script that completes verbs, flags, and the names of the streams in the store.
-Completion takes no lock and changes nothing. With --server or AOF_SERVER, the names are
-those that the server lists. To use it in the current shell only:
+		Short: "Print a shell completion script",
+		Long: `Print a script that completes commands, flags and stream names, also with --server. Completion
+takes no lock and changes nothing. To enable it in the current shell:
 
   bash        source <(aof completion bash)
   zsh         source <(aof completion zsh)
   fish        aof completion fish | source
   powershell  aof completion powershell | Out-String | Invoke-Expression
 
-To use it in every new shell, put that line into the shell's startup file. bash needs the
-package bash-completion; zsh has to run compinit first.`,
+To enable it permanently, add that line to the shell's startup file. bash needs the
+bash-completion package, and zsh must run compinit first.`,
 		Example: `  source <(aof completion bash)
   aof completion fish > ~/.config/fish/completions/aof.fish`,
 		Args: arguments(1, 1, names),

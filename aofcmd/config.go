@@ -14,28 +14,24 @@ import (
 	"github.com/aof2/aof/internal/settings"
 )
 
-const configLong = `Show the settings that would apply to bench and to the verbs that need the store for
-themselves, and where each setting comes from. Later sources win:
+const configLong = `Show the effective settings and the source of each. Later sources override earlier ones:
 
   1. the defaults
-  2. a TOML file: --config FILE, or the one that AOF_CONFIG names, or aof.toml in the
-     store's directory if it exists
-  3. the environment
+  2. a TOML file: --config FILE, AOF_CONFIG, or aof.toml in the store's directory
+  3. environment variables
   4. flags
 
-A size is a number of bytes or has a unit; 64MiB and 64MB differ. A duration needs a
-unit: 10s, 1m30s, 500ms. 0 means the default. A bucket is a URL, or none; aof probe tests
-one. In a file, values are strings; a plain number of bytes can be a number, and true and
-false are booleans. An unknown key is an error, so that typing mistakes are noticed.
+A size is a number of bytes, with or without a unit (64MiB and 64MB differ). A duration needs a
+unit: 10s, 1m30s, 500ms. 0 selects the default. A bucket is a URL or none. In a file, values are
+strings, except for booleans and plain numbers of bytes. An unknown key is an error.
 
-bench does not use the bucket. Of the verbs that only look, verify and cat --read-only
-use the bucket and no other setting.
+bench ignores the bucket. verify and cat --read-only use no setting other than the bucket.
 
 `
 
 const configLongJSON = `
-With --json, bytes or seconds is the value as a number, file is absent if none was read,
-and from is default, a file with its line, a variable or a flag:
+With --json, bytes or seconds holds the numeric value, file is absent if none was read, and from
+is default, a file and line, a variable or a flag:
   {"dir":"d","dir_from":"default","file":"d/aof.toml","settings":[
    {"key":"hot_file_size","value":"64MiB","bytes":67108864,"from":"default"},
    {"key":"close_timeout","value":"10s","seconds":10,"from":"AOF_CLOSE_TIMEOUT"}]}`
@@ -53,7 +49,7 @@ func (a *app) configCommand() *cobra.Command {
 		Short:   "Show the settings and where each comes from",
 		Long:    configLong + list + configLongJSON,
 		Example: configExample,
-		Args:    arguments(0, 0, "no argument"),
+		Args:    arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.showConfig(cmd.Flags().Changed("dir"))
 		},
@@ -108,10 +104,10 @@ func (r *configReport) text(w io.Writer) {
 	}
 	table(w, rows...)
 	if r.File == "" {
-		fmt.Fprintln(w, "no file of settings was read")
+		fmt.Fprintln(w, "no settings file was read")
 		return
 	}
-	fmt.Fprintf(w, "the file of settings is %s\n", r.File)
+	fmt.Fprintf(w, "the settings file is %s\n", r.File)
 }
 
 // noteUnknownVariables tells of variables that look as if they were meant for us.
@@ -124,7 +120,7 @@ func noteUnknownVariables(note noter) {
 		name, _, _ := strings.Cut(pair, "=")
 		if strings.HasPrefix(name, "AOF_") && !slices.Contains(known, name) {
 			hint := human.Suggest("%s", name, known, "`aof config --help` lists the variables")
-			note("the variable %s is no setting and means nothing here. %s", name, sentence(hint))
+			note("the variable %s is not a setting and is ignored. %s", name, sentence(hint))
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 
 // yesFlag is how whoever sits at a terminal says beforehand that the records may go.
 func yesFlag(cmd *cobra.Command, yes *bool) {
-	cmd.Flags().BoolVarP(yes, "yes", "y", false, "do not ask, as on a terminal, before records are deleted for good")
+	cmd.Flags().BoolVarP(yes, "yes", "y", false, "do not ask for confirmation on a terminal")
 }
 
 // isAsked reports whether somebody sits at a terminal and can answer.
@@ -60,7 +60,7 @@ func rehearse(a *app, asJSON bool, dryRun func() error) ([]byte, error) {
 
 // askToGoOn asks at the terminal, and fails unless the answer is yes.
 func askToGoOn(ctx context.Context, a *app) error {
-	fmt.Fprint(a.err, "This cannot be undone. Go on? [y/N] ")
+	fmt.Fprint(a.err, "This cannot be undone. Continue? [y/N] ")
 	answers := make(chan string, 1)
 	go func() { // it goes with the program if nobody answers
 		line, _ := bufio.NewReader(a.in).ReadString('\n')
@@ -75,7 +75,10 @@ func askToGoOn(ctx context.Context, a *app) error {
 			return nil
 		}
 	}
-	return &failure{code: exitDamage, what: "nothing was deleted, because the answer was not y", do: "answer y, or give --yes to be asked nothing"}
+	return &failure{
+		code: exitDamage, what: "nothing was deleted, because the answer was not y",
+		do: "answer y, or use --yes to skip the question",
+	}
 }
 
 // cameText says when some records were accepted, as far as that can be read here.
@@ -88,7 +91,7 @@ func (c *clock) cameText(ctx context.Context, v *aof.View, name string, first, l
 		if at, err := timeOf(ctx, v, name, seq, true); err == nil {
 			ends = append(ends, c.wholeTime(at))
 		} else {
-			ends = append(ends, "a time that cannot be read here")
+			ends = append(ends, "an unknown time")
 		}
 	}
 	return fmt.Sprintf("they were accepted from %s to %s\n", ends[0], ends[1])

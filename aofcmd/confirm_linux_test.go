@@ -50,10 +50,11 @@ func TestWhoeverDeletesAtATerminalIsAsked(t *testing.T) {
 			if shown, code := c.answering("y", "trim", "orders", "--before", "3"); code != exitDone || c.ok("cat", "orders") != "three\n" {
 				t.Errorf("answered with y: exit code %d\n%s", code, shown)
 			}
-			if shown, code := c.answering("n", "rm", "orders", "--yes"); code != exitDone || strings.Contains(shown, "Go on?") {
+			if shown, code := c.answering("n", "rm", "orders", "--yes"); code != exitDone || strings.Contains(shown,
+				"Continue?") {
 				t.Errorf("with --yes: exit code %d\n%s", code, shown)
 			}
-			if shown, code := c.answering("y", "rm", "orders"); code != exitNotFound || strings.Contains(shown, "Go on?") {
+			if shown, code := c.answering("y", "rm", "orders"); code != exitNotFound || strings.Contains(shown, "Continue?") {
 				t.Errorf("without a stream: exit code %d\n%s", code, shown)
 			}
 		})
@@ -71,7 +72,8 @@ func TestWhoeverGivesUpIsShownAll(t *testing.T) {
 		return c
 	}, func(t *testing.T, c *cli) {
 		shown, code := c.answering("y", "mend", "--give-up")
-		if asked, done, _ := strings.Cut(shown, "Go on?"); code != exitDone || !strings.Contains(asked, "record 2 is missing") || !strings.Contains(done, "given up") {
+		if asked, done, _ := strings.Cut(shown, "Continue?"); code != exitDone || !strings.Contains(asked,
+			"record 2 is missing") || !strings.Contains(done, "marked as lost") {
 			t.Errorf("exit code %d\n%s", code, shown)
 		}
 	})
@@ -87,7 +89,7 @@ func TestGivingUpAtATerminalCoversOnlyWhatWasShown(t *testing.T) {
 	c.must(errors.Join(cmd.Start(), terminal.Close()))
 	shown := bufio.NewReader(screen)
 	question, _ := shown.ReadString('?')
-	c.wantText(question, "no record is known to be missing", "Go on?")
+	c.wantText(question, "no record is known to be missing", "Continue?")
 
 	c.fails(exitDamage, []string{"corrupt"}, "cat", "ann") // the server learns of the damage after the question
 	_, err := io.WriteString(screen, "y\n")
@@ -97,5 +99,5 @@ func TestGivingUpAtATerminalCoversOnlyWhatWasShown(t *testing.T) {
 		t.Errorf("more was given up than was shown: %s", rest)
 	}
 	again, _ := c.answering("y", "mend", "--give-up")
-	c.wantText(again, "1 to 200 are missing, and stood in packs/", "1 to 200 are missing, and given up")
+	c.wantText(again, "1 to 200 are missing, formerly in packs/", "1 to 200 are missing, marked as lost")
 }

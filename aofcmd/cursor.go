@@ -35,7 +35,7 @@ func (f *cursorFlag) Set(s string) error {
 	}
 	c, err := aof.ParseCursor(s)
 	if err != nil || c == (aof.Cursor{}) {
-		return errors.New("wants a whole cursor as cat --cursor printed it, such as 3e1f5a9c07d2b846-1-100-525ffe88")
+		return errors.New("must be a complete cursor from cat --cursor, such as 3e1f5a9c07d2b846-1-100-525ffe88")
 	}
 	f.cursor, f.position, f.set = c, aof.Position{}, true
 	return nil
@@ -50,14 +50,15 @@ func (f *cursorFlag) lost(name string, b aof.Bounds, err error) error {
 		return &failure{
 			code: exitDamage, err: err,
 			what: fmt.Sprintf("stream %s does not match the cursor after seq %d: %s", quoteName(name), diverged.Seq, diverged.Why),
-			do: fmt.Sprintf("check the results from records up to there, which this stream may not have, then start again without --after: the stream has %s",
+			do: fmt.Sprintf("check any results derived from records up to the cursor, which this stream may not have, "+
+				"then start again without --after: the stream has %s",
 				seqRange(b.First, b.Durable)),
 		}
 	case errors.As(err, &trimmed) && f.set && trimmed.First > f.cursor.Seq+1:
 		return &failure{
 			code: exitNotFound, err: err,
 			what: fmt.Sprintf("%s of stream %s, right after the cursor, has been trimmed", seqRange(f.cursor.Seq+1, trimmed.First-1), quoteName(name)),
-			do:   fmt.Sprintf("go on without these records with --from %d", trimmed.First),
+			do:   fmt.Sprintf("continue without these records with --from %d", trimmed.First),
 		}
 	}
 	return nil

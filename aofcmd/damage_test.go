@@ -205,7 +205,8 @@ func TestAFlippedBitAnywhereIsReportedWithItsPlaceAndRecords(t *testing.T) {
 			switch {
 			case f.stream != "orders":
 			case report.Hidden:
-				c.fails(exitDamage, []string{"nothing that is known of stream other is damaged, but damage elsewhere may hide records of it"}, "verify", "other")
+				c.fails(exitDamage, []string{"the known records of stream other are intact, " +
+					"but damage elsewhere may hide others"}, "verify", "other")
 			default:
 				c.ok("verify", "other")
 			}
@@ -290,13 +291,14 @@ func endIsNotKnown(c *cli, file string) {
 	for _, mode := range [][]string{nil, {"--read-only"}} {
 		c.wantFailure(c.run(append([]string{"cat", "*"}, mode...)...), exitDamage, "there may be more records")
 		r := c.run(append([]string{"cat", "orders", "--from", "20"}, mode...)...)
-		c.wantFailure(r, exitDamage, "stream orders may have records behind seq 20", "aof verify")
+		c.wantFailure(r, exitDamage, "stream orders may have records after seq 20", "aof verify")
 		if r.stdout != "five\n" {
 			t.Errorf("got %q", r.stdout)
 		}
 		c.ok2(append([]string{"cat", "orders", "--to", "20"}, mode...)...)
 		c.ok2(append([]string{"cat", "orders", "--until", "7d"}, mode...)...) // a record that is too late is an end
-		c.wantFailure(c.run(append([]string{"cat", "orders", "--until", "0s"}, mode...)...), exitDamage, "may have records behind seq 20")
+		c.wantFailure(c.run(append([]string{"cat", "orders", "--until", "0s"}, mode...)...), exitDamage,
+			"may have records after seq 20")
 		c.wantFailure(c.run(append([]string{"cat", "unknown"}, mode...)...), exitDamage, "no stream unknown is known", "damage may hide it")
 	}
 	r := c.pipe("41\n", "append", "orders")

@@ -16,24 +16,19 @@ import (
 	"github.com/aof2/aof/internal/human"
 )
 
-const demoLong = `Show what the program is for, on real text, in less than a minute:
+const demoLong = `Demonstrate crash recovery, tiering and restore on real text, in less than a minute:
 
- 1. A child process appends text to several streams at once, while one of them is
-    followed. It is killed without warning in the middle of writing.
- 2. The store is opened again. Every record that came back is compared with what had been
-    acknowledged and with the source. The rest is appended and all checksums are verified.
- 3. The store has room for only a few journal files and packs; older records are in a
-    bucket, which is a directory here. The demo shows where the bytes are, and reads the
-    streams back from all three tiers, comparing them with their source byte for byte.
- 4. A new store is restored from the bucket alone, and compared as well.
+ 1. A child process appends to several streams, and is killed while it is writing.
+ 2. The store is reopened and compared with the acknowledged records. The rest is appended.
+ 3. The streams are read back from journal files, packs and a bucket (a local directory).
+ 4. A new store is restored from the bucket alone, and compared with the source.
 
-The text is a file or a directory that you name, or the sources of the Go distribution on
-this machine. Everything happens in a new directory, inside --dir or where temporary
-files go. It is removed at the end unless --keep is given. The exit code is 1 if anything
-that was acknowledged is missing.
+The text comes from the given file or directory, or from the local Go distribution. The demo
+works in a temporary directory (inside --dir, if given), which it removes unless you use --keep.
+The exit code is 1 if an acknowledged record is missing.
 
-With --json, the story goes to stderr and the numbers to stdout. files and packs are
-those of segments, and verified is that of verify:
+With --json, the narration goes to stderr. files and packs are as in aof segments, and verified
+is as in aof verify:
   {"ok":true,"dir":"d","kept":false,"source":"/usr/local/go/src","text_files":1,
    "text_lines":9,"text_bytes":99,"followed":5,"recovery_ms":9.5,"torn_bytes":0,
    "streams":[{"stream":"text-1","lines":9,"acknowledged":5,"came_back":6,
@@ -41,9 +36,9 @@ those of segments, and verified is that of verify:
    "from_hot_files":5,"same":true,"restored":true}],"bucket":"file:///d/bucket",
    "uploaded_packs":40,"uploaded_bytes":9000,"seconds":2.5,"verified":{...},"packs":[...],"files":[...]}
 
-With --pair, it shows two servers over one bucket instead, on loopback, while clients append.
-The leader is ended with kill -9 and SIGTERM in turn, and the other takes over. At the end,
-each acknowledged record has to be in the log once, or kept by the server that was killed:
+With --pair, it runs a failover pair on loopback, and stops the leader alternately with kill -9
+and SIGTERM while clients append. Every acknowledged record must end up in the log exactly once,
+or among the rolled-back records (kept) of the killed server:
   {"ok":true,"dir":"d","kept":false,"takeovers":[{"fault":"kill -9","from":"logs-1",
    "to":"logs-2","seconds":2.3,"kept_records":2}],"streams":[{"stream":"clicks",
    "ack":"durable","acknowledged":9,"in_log":7,"kept":2,"missing":0,"twice":0,"failed":1}],
@@ -60,7 +55,7 @@ func (a *app) demoCommand() *cobra.Command {
 	pair, takeovers := false, number{least: 1}
 	cmd := &cobra.Command{
 		Use:     "demo [FILE|DIRECTORY]",
-		Short:   "Append, get killed, recover, restore, compare: the whole promise in a minute",
+		Short:   "Demonstrate crash recovery, restore and failover",
 		Long:    demoLong,
 		Example: demoExample,
 		Args:    arguments(0, 1, "[FILE|DIRECTORY]"),
@@ -73,25 +68,25 @@ func (a *app) demoCommand() *cobra.Command {
 			}
 			switch {
 			case pair && (len(args) > 0 || cmd.Flags().Changed("size")):
-				return usagef("run `aof demo --pair` without it", "the demo of a pair reads no text, and has no --size")
+				return usagef("run `aof demo --pair` without it", "--pair accepts neither a text nor --size")
 			case pair:
 				return demoPair(cmd.Context(), a, &drill.Demo{Parent: o.Parent, Keep: o.Keep, Takeovers: int(takeovers.value)})
 			case takeovers.set:
-				return usagef("add --pair", "--takeovers is for the demo of a pair")
+				return usagef("add --pair", "--takeovers works only with --pair")
 			}
 			o.Size = int64(size.value) << 20
 			return a.demo(cmd.Context(), o)
 		},
 	}
-	cmd.Flags().BoolVar(&o.Keep, "keep", false, "keep the directory, to look at")
+	cmd.Flags().BoolVar(&o.Keep, "keep", false, "keep the directory for inspection")
 	cmd.Flags().Var(&size, "size", "read at most this many MiB of text")
-	cmd.Flags().BoolVar(&pair, "pair", false, "show a pair of servers, whose leader is killed again and again")
-	cmd.Flags().Var(&takeovers, "takeovers", "with --pair: end the leader so many times; the default is 6")
+	cmd.Flags().BoolVar(&pair, "pair", false, "demonstrate failover by repeatedly killing the leader of a pair")
+	cmd.Flags().Var(&takeovers, "takeovers", "with --pair: the number of failovers (default 6)")
 	return a.jsonFlag(cmd)
 }
 
 // demoFailed is the advice after a demo that has found a broken promise.
-const demoFailed = "please report this with the output above; run again with --keep to keep the directory"
+const demoFailed = "please report this with the output above. Run again with --keep to keep the directory"
 
 func demoPair(ctx context.Context, a *app, d *drill.Demo) (err error) {
 	if d.Tell = a.out; a.json {
@@ -130,7 +125,7 @@ func (a *app) demo(ctx context.Context, o demo.Options) error {
 	r, err := demo.Run(ctx, o)
 	var none *demo.NoTextError
 	if errors.As(err, &none) {
-		f := &failure{code: exitUsage, what: none.Error(), do: "name a file or a directory with text: aof demo DIRECTORY"}
+		f := &failure{code: exitUsage, what: none.Error(), do: "specify a file or a directory with text: aof demo DIRECTORY"}
 		if none.Source == "" {
 			f.code = exitNotFound
 		}

@@ -31,7 +31,7 @@ func TestTheDemoOfAPairTakesOverAndMissesNothing(t *testing.T) {
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
-	c.fails(exitUsage, []string{"reads no text"}, "demo", "--pair", dir)
+	c.fails(exitUsage, []string{"accepts neither a text"}, "demo", "--pair", dir)
 	c.fails(exitUsage, []string{"add --pair"}, "demo", "--takeovers", "1")
 }
 
@@ -41,7 +41,7 @@ func TestAnInterruptedDemoOfAPairLeavesNoServerAndNoFile(t *testing.T) {
 	c, dir := newCLI(t), t.TempDir()
 	p := c.start("demo", "--pair", "--dir", dir)
 	line := ""
-	for !strings.Contains(line, " leads at ") {
+	for !strings.Contains(line, " is the leader at ") {
 		line = p.line()
 	}
 	c.wantFailure(p.signal(syscall.SIGINT), interrupted, "aof: interrupted: ")

@@ -76,10 +76,12 @@ func TestTheDemoTellsItsStoryAndKeepsTheStoreWhenAsked(t *testing.T) {
 	story := c.ok("demo", textDir(t, 20), "--dir", dir, "--keep")
 	for _, want := range []string{
 		"1. The text: 20 files of ", "2. A child process appends", "was killed with SIGKILL, in the middle of writing",
-		"3. Open the store again.", "ACKNOWLEDGED  CAME BACK  DIFFERENCE", "nothing missing", "0 acknowledged records missing",
+		"3. Open the store again.", "ACKNOWLEDGED  RECOVERED  DIFFERENCE", "nothing missing",
+		"0 acknowledged records missing",
 		"4. Append the rest", "6. Verify", "0 ranges damaged", "8000 records compared with their source by SHA-256",
 		"5. Upload everything", "file:///",
-		"7. Where the bytes are: ", "8. Read the same streams back from all three tiers", "9. Pretend that the disk is lost", "10. Kept.", "nothing that was acknowledged is missing",
+		"7. Where the bytes are: ", "8. Read the same streams back from all three tiers",
+		"9. Pretend that the disk is lost", "10. The directory was kept.", "nothing that was acknowledged is missing",
 	} {
 		if !strings.Contains(story, want) {
 			t.Errorf("the story lacks %q:\n%s", want, story)

@@ -21,7 +21,7 @@ type diskReport struct {
 // program runs, is left out.
 func walkDisk(ctx context.Context, dir string) (found []diskReport, err error) {
 	if dir, err = filepath.EvalSymlinks(dir); err != nil {
-		return nil, fmt.Errorf("look at what the store takes: %w", err)
+		return nil, fmt.Errorf("measure the store's disk usage: %w", err)
 	}
 	err = filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
 		if ctx.Err() != nil {
@@ -35,11 +35,11 @@ func walkDisk(ctx context.Context, dir string) (found []diskReport, err error) {
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("look at what the store takes: %w", err)
+			return fmt.Errorf("measure the store's disk usage: %w", err)
 		}
 		rel, err := filepath.Rel(dir, name)
 		if err != nil {
-			return fmt.Errorf("look at what the store takes: %w", err)
+			return fmt.Errorf("measure the store's disk usage: %w", err)
 		}
 		rel = filepath.ToSlash(rel)
 		d := diskReport{Path: rel, State: diskState(rel, info.Mode()), DiskBytes: diskBytes(info)}

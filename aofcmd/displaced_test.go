@@ -30,6 +30,7 @@ func TestARemovedLockLetsNobodyIn(t *testing.T) {
 	if err := first.stdin.Close(); err != nil {
 		t.Fatal(err)
 	}
-	c.wantFailure(first.end(), exitUnavailable, "LOCK was removed", "1 record is durable", "find out who did that", "`aof append s --skip 1") // with --expect-next if the next record was accepted before that was noticed
+	c.wantFailure(first.end(), exitUnavailable, "LOCK was removed", "1 record is durable", "find out what changed "+
+		"the directory", "`aof append s --skip 1") // with --expect-next if the next record was accepted before that was noticed
 	c.ok("verify")
 }

@@ -60,7 +60,8 @@ func TestForgetSaysFirstWhatWouldGo(t *testing.T) {
 			}
 		}
 		got := c.dry("forget", "user-7")
-		for _, text := range append(slices.Clone(plan.Files), "user-7: would be forgotten, with 4 records", plan.Objects[0]+" in the bucket", "out of reach: snapshots of the disk") {
+		for _, text := range append(slices.Clone(plan.Files), "user-7: would be erased, with 4 records",
+			plan.Objects[0]+" in the bucket", "not covered: disk snapshots") {
 			if !strings.Contains(got, text) {
 				t.Errorf("no %q in %s", text, got)
 			}
@@ -68,7 +69,7 @@ func TestForgetSaysFirstWhatWouldGo(t *testing.T) {
 		if plan := decode[forgetPlan](t, c.dry("forget", "user-7", "--before", "3", "--json")); plan.Removed != 2 {
 			t.Errorf("before 3: %+v", plan)
 		}
-		c.fails(exitUsage, []string{"future"}, "forget", "user-7", "--before", "9", "--dry-run")
+		c.fails(exitUsage, []string{"beyond the end"}, "forget", "user-7", "--before", "9", "--dry-run")
 		c.fails(exitNotFound, []string{"no complete file has records", "`aof forget nobody` removes those too"}, "forget", "nobody", "--dry-run")
 		if got := c.ok("cat", "user-7"); got != "a\nb\nc\nd\n" {
 			t.Errorf("left: %q", got)
@@ -128,7 +129,8 @@ func TestALimitSaysFirstWhatItWouldTake(t *testing.T) {
 		if r := ask("--max-records", "3"); r.Records != 2 || len(r.Expiries) != 1 || r.Held != nil {
 			t.Errorf("three records: %+v", r)
 		}
-		if got := c.dry("retention", "set", "orders", "--max-age", "30d"); !strings.HasPrefix(got, "nothing is due by these limits") {
+		if got := c.dry("retention", "set", "orders", "--max-age", "30d"); !strings.HasPrefix(got,
+			"nothing is due under these limits") {
 			t.Errorf("a month: %s", got)
 		}
 		if got := c.dry("retention", "set", "orders", "--max-age", "1d"); !strings.Contains(got, "held: 9 of 9 records") {

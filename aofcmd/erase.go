@@ -42,7 +42,8 @@ func (w *erasing) failed() error {
 // erasePatience is how long nothing has to happen until nobody waits any more: all that was to be uploaded is there.
 const erasePatience = 10 * time.Second
 
-var errEraseLater = errors.New("the bucket has deleted nothing for a while, or an upload that was broken off may still arrive there, for two minutes. Whatever has the store open then deletes them")
+var errEraseLater = errors.New("deletes are making no progress, or an interrupted upload may still arrive within " +
+	"two minutes. The objects will be deleted later, while the store is open")
 
 // wait returns when no object is left, or how many are because of what.
 func (w *erasing) wait(ctx context.Context, s *aof.Store, show func(left int)) (left int, why error) {

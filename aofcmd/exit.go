@@ -47,9 +47,9 @@ func usagef(do, format string, args ...any) error {
 }
 
 func noStore(dir string) error {
-	do := "name its directory with --dir or AOF_DIR, or make a new one with `aof append STREAM`"
+	do := "select its directory with --dir or AOF_DIR, or create a store with `aof append STREAM`"
 	if strings.Contains(dir, "://") {
-		do = "--dir names a directory. Read a bucket with --bucket URL, or reach a server with --server URL"
+		do = "--dir must be a directory. Use --bucket URL for a bucket, or --server URL for a server"
 	}
 	return &failure{
 		code: exitNotFound,
@@ -60,9 +60,10 @@ func noStore(dir string) error {
 }
 
 func noStream(dir, name string) error {
-	do := "`aof ls` shows the streams there are"
+	do := "`aof ls` lists the streams"
 	if strings.Contains(strings.TrimSuffix(name, "*"), "*") {
-		do = "a * stands for other letters only at the end of a name, as in 'web*', and only where a verb takes several streams. " + do
+		do = "* is a wildcard only at the end of a name, as in 'web*', " +
+			"and only for commands that accept several streams. " + do
 	}
 	return &failure{
 		code: exitNotFound,
@@ -94,10 +95,10 @@ func hiddenStream(dir, name string) error {
 }
 
 // saveFirst is the advice where damage may hide records. An older backup lacks the records that came after it.
-const saveFirst = "save what is intact with `aof backup NEW_DIR` before you restore the store from a backup"
+const saveFirst = "save the intact data with `aof backup NEW_DIR` before you restore the store from a backup"
 
 // readAlone is what helps where a store does not know its records.
-const readAlone = "`aof cat --file` reads a file alone, streams without a name too"
+const readAlone = "`aof cat --file` reads a single file, including streams whose name is lost"
 
 // lostThread reports whether there is damage of which nobody knows what it held:
 // streams may be missing, or the end of those that are there.
@@ -116,18 +117,22 @@ func withoutReadOnly(err error) string { return strings.TrimPrefix(plain(err), "
 func openFailure(dir string, create bool, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrExist):
-		return &failure{code: exitUsage, what: plain(err), err: err, do: "move that away if nobody needs it, because a store has its lock there. Nothing was changed"}
+		return &failure{
+			code: exitUsage, what: plain(err), err: err,
+			do: "the store needs that path for its lock, so move it away if it is unused. Nothing was changed",
+		}
 	case errors.Is(err, aof.ErrNotFound) || errors.Is(err, aof.ErrInvalid) && !create:
 		return noStore(dir)
 	case errors.Is(err, aof.ErrInvalid): // nothing was asked for that could be invalid but the directory
 		return &failure{
 			code: exitUsage, what: plain(err), err: err,
-			do: "name the directory of a store with --dir or AOF_DIR. One that does not exist is made",
+			do: "select a store's directory with --dir or AOF_DIR. A directory that does not exist is created",
 		}
 	case errors.Is(err, aof.ErrCorrupt):
 		return &failure{
 			code: exitDamage, what: plain(err), err: err,
-			do: cmp.Or(advised(err), "without this nothing in the store can be trusted, so restore it from a backup. Nothing was changed"),
+			do: cmp.Or(advised(err),
+				"the store cannot be trusted without this file, so restore it from a backup. Nothing was changed"),
 		}
 	}
 	return err
@@ -136,7 +141,7 @@ func openFailure(dir string, create bool, err error) error {
 // lookFailure gives advice where a directory could not be looked into as a store.
 func lookFailure(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		do := cmp.Or(advised(err), "run this as the user who owns the store: nobody else may read its files")
+		do := cmp.Or(advised(err), "run this as the user who owns the store, because no other user can read its files")
 		return &failure{code: exitUnavailable, what: plain(err), do: do, err: err}
 	}
 	return openFailure(dir, false, err)
@@ -279,7 +284,7 @@ func classifyCause(err error) failure {
 	what := plain(err)
 	var out *outputFailure
 	if errors.As(err, &out) {
-		return failure{code: exitIO, what: what, do: "make sure that there is room for the output" + runAgain}
+		return failure{code: exitIO, what: what, do: "make sure that there is space for the output" + runAgain}
 	}
 	for _, c := range causes {
 		if errors.Is(err, c.err) {
@@ -295,15 +300,16 @@ func classifyCause(err error) failure {
 				c.do = fullAdvice(full, c.do)
 			}
 			if full != nil && full.UploadErr != nil {
-				c.do = "find out with `aof upload` why no packs are uploaded, which would make room, or " + c.do
+				c.do = "run `aof upload` to see why uploads, which would free space, are failing, or " + c.do
 			}
 			if displaced := (*aof.DisplacedError)(nil); errors.As(err, &displaced) {
-				c.do = "find out who did that, and where the store is to be: another program may have begun one there"
+				c.do = "find out what changed the directory, and where the store should be: " +
+					"another program may have created one there"
 			}
 			return failure{code: c.code, what: what, do: cmp.Or(advised(err), c.do)}
 		}
 	}
-	return failure{code: exitIO, what: what, do: cmp.Or(advised(err), "look at the disk and at the system's log"+runAgain)}
+	return failure{code: exitIO, what: what, do: cmp.Or(advised(err), "check the disk and the system log"+runAgain)}
 }
 
 // fullAdvice tells a disk that is full from a budget that is used up: what helps against one is no help against the other.
@@ -327,7 +333,7 @@ func fullText(e *aof.FullError) string {
 		text += fmt.Sprintf(". The oldest records belong to %q", e.Pinned)
 	}
 	if e.UploadErr != nil {
-		text += ". Nothing is uploaded: " + plain(e.UploadErr)
+		text += ". Uploads are failing: " + plain(e.UploadErr)
 	}
 	return text
 }
@@ -342,29 +348,36 @@ var causes = []struct {
 	code int
 	do   string
 }{
-	{aof.ErrLocked, exitUnavailable, "stop that program, or look while it runs: ls, info, segments, verify and cat --read-only need no lock"},
+	{aof.ErrLocked, exitUnavailable, "stop that program, or use a command that needs no lock: ls, info, segments, " +
+		"verify or cat --read-only"},
 	{aof.ErrVersion, exitUnavailable, "use the version of aof that wrote it, or a later one. Nothing was changed"},
-	{aof.ErrFenced, exitUnavailable, "find out which store is to keep this bucket, and whether --cold names the right one. If it is a directory, check first that its disk is mounted. `aof upload --adopt` takes it back from a copy of this store, and `aof upload --new-bucket` accepts an empty one"},
-	{aof.ErrUnavailable, exitUnavailable, "run the same command again when the bucket answers. `aof probe URL` says what is wrong with it, and `aof config` which it is"},
-	{aof.ErrNotLocal, exitUnavailable, "leave out --local, and name the bucket with --cold URL"},
-	{aof.ErrDiverged, exitDamage, "think over what was made of records up to the cursor, then begin anew"},
-	{aof.ErrMismatch, exitDamage, "look at the records that somebody else appended, then decide again"},
-	{aof.ErrCorrupt, exitDamage, "`aof verify` lists every damaged range, with --tier all in the bucket too. All other records can still be read"},
-	{aof.ErrStale, exitUnavailable, "run the same command again: the program that uses the store has moved on meanwhile"},
+	{aof.ErrFenced, exitUnavailable, "check that --cold is correct, that a bucket directory is mounted, and which " +
+		"store should own the bucket. `aof upload --adopt` reclaims it from a copy of this store, " +
+		"and `aof upload --new-bucket` accepts an empty one"},
+	{aof.ErrUnavailable, exitUnavailable, "run the same command again when the bucket is reachable. " +
+		"`aof config` shows its URL, and `aof probe URL` tests it"},
+	{aof.ErrNotLocal, exitUnavailable, "omit --local, and set the bucket with --cold URL"},
+	{aof.ErrDiverged, exitDamage, "check any results derived from records up to the cursor, then start again"},
+	{aof.ErrMismatch, exitDamage, "check the records that another writer appended before you retry"},
+	{aof.ErrCorrupt, exitDamage, "`aof verify` lists the damaged ranges (add --tier all for the bucket). " +
+		"All other records can still be read"},
+	{aof.ErrStale, exitUnavailable, "run the same command again: a running program changed the store during the read"},
 	{syscall.ENOSPC, exitIO, "free space on that disk, or trim streams with `aof trim`" + runAgain},
 	{aof.ErrFull, exitIO, "free space on that disk, trim streams with `aof trim`, or raise hot_budget and warm_budget" + runAgain},
-	{syscall.EROFS, exitUnavailable, "the disk is read-only: look with ls, info, segments, verify and cat --read-only"},
-	{fs.ErrPermission, exitUnavailable, "run as a user who may write there, or look with ls, info, segments, verify and cat --read-only"},
+	{syscall.EROFS, exitUnavailable, "the disk is read-only, so only ls, info, segments, verify and cat --read-only work"},
+	{fs.ErrPermission, exitUnavailable, "run as a user with write access, or use ls, info, segments, " +
+		"verify or cat --read-only"},
 	{syscall.ENOLCK, exitIO, "put the store on a local disk, or mount that file system with locks" + runAgain},
-	{syscall.EMFILE, exitIO, "let the program have more files open, which `ulimit -n` shows and sets" + runAgain},
-	{syscall.EFBIG, exitIO, "let the program write larger files, which `ulimit -f` shows and sets, or lower hot_file_size" + runAgain},
-	{syscall.EIO, exitIO, "look at the disk and at the system's log, and see that the disk is connected and mounted"},
-	{aof.ErrReadOnly, exitUnavailable, "save what is intact with `aof backup DIR`, on another disk, and find out why with `aof verify`. Reading still works"},
-	{aof.ErrTrimmed, exitNotFound, "`aof info STREAM` shows which records there are"},
-	{aof.ErrNotFound, exitNotFound, "look at the streams there are with `aof ls`. --dir or AOF_DIR names the store"},
-	{aof.ErrTooLarge, exitUsage, "split the record, or allow larger ones with max_record: `aof config` shows it"},
-	{aof.ErrInvalid, exitUsage, "`aof --help` shows what is possible"},
-	{fs.ErrNotExist, exitNotFound, "look at the name" + runAgain},
+	{syscall.EMFILE, exitIO, "raise the open file limit with `ulimit -n`" + runAgain},
+	{syscall.EFBIG, exitIO, "raise the file size limit with `ulimit -f`, or lower hot_file_size" + runAgain},
+	{syscall.EIO, exitIO, "check the system log, and that the disk is connected and mounted"},
+	{aof.ErrReadOnly, exitUnavailable, "save the intact data on another disk with `aof backup DIR`, " +
+		"and find the cause with `aof verify`. Reading still works"},
+	{aof.ErrTrimmed, exitNotFound, "`aof info STREAM` shows the available records"},
+	{aof.ErrNotFound, exitNotFound, "`aof ls` lists the streams, and --dir or AOF_DIR selects the store"},
+	{aof.ErrTooLarge, exitUsage, "split the record, or raise max_record: `aof config` shows it"},
+	{aof.ErrInvalid, exitUsage, "see `aof --help` for usage"},
+	{fs.ErrNotExist, exitNotFound, "check the name" + runAgain},
 }
 
 // plain is the text of an error on one line, without the names of the packages

@@ -34,9 +34,9 @@ func TestEveryErrorHasItsExitCodeAndAdvice(t *testing.T) {
 		{"a bucket that is away", fmt.Errorf("%w: stream s", aof.ErrUnavailable), exitUnavailable, "aof probe"},
 		{"a bucket that refuses", fmt.Errorf("%w: %w", aof.ErrUnavailable, &object.Error{Op: "get", Kind: object.ErrDenied, Code: "ExpiredToken"}), exitUnavailable, "renew them"},
 		{"no bucket where one is needed", withoutBucket(fmt.Errorf("%w: stream s", aof.ErrUnavailable)), exitUnavailable, "--cold URL"},
-		{"a bucket of another store", fmt.Errorf("%w: taken", aof.ErrFenced), exitUnavailable, "names the right one"},
+		{"a bucket of another store", fmt.Errorf("%w: taken", aof.ErrFenced), exitUnavailable, "that --cold is correct"},
 		{"a record that is not here", &aof.NotLocalError{Stream: "s", First: 1, Last: 9}, exitUnavailable, "--local"},
-		{"a bucket that cannot be opened", notOpened(errors.New("no region")), exitUnavailable, "put right what is named there"},
+		{"a bucket that cannot be opened", notOpened(errors.New("no region")), exitUnavailable, "correct that problem"},
 		{"a bucket of another region", bucketFailure("x", &object.Error{Op: "put", Kind: object.ErrDenied, Code: "PermanentRedirect"}, "else"), exitUnavailable, "region="},
 		{"no bucket in the settings", noBucket("x"), exitUsage, "--cold URL"},
 		{"a step of a probe", (&probeReport{Step: "write", Advice: "allow it"}).verdict(), exitUnavailable, "allow it"},
@@ -44,11 +44,12 @@ func TestEveryErrorHasItsExitCodeAndAdvice(t *testing.T) {
 		{"a restore over something", restoreFailure(fmt.Errorf("%w: not empty", aof.ErrInvalid)), exitUsage, "--dir"},
 		{"a restore without some objects", restoreFailure(&aof.MissingError{Objects: make([]aof.MissingObject, 3)}), exitDamage, "--incomplete"},
 		{"a restore of damage", restoreFailure(fmt.Errorf("%w: owner", aof.ErrCorrupt)), exitDamage, "from a copy of the bucket"},
-		{"a restore without an answer", restoreFailure(&object.Error{Op: "get", Kind: object.ErrUnavailable}), exitUnavailable, "when the bucket answers"},
-		{"a view that is out of date", fmt.Errorf("%w: f", aof.ErrStale), exitUnavailable, "moved on"},
+		{"a restore without an answer", restoreFailure(&object.Error{Op: "get", Kind: object.ErrUnavailable}), exitUnavailable, "when the bucket is reachable"},
+		{"a view that is out of date", fmt.Errorf("%w: f",
+			aof.ErrStale), exitUnavailable, "changed the store during the read"},
 		{"damage", &aof.CorruptError{File: "f", Offset: 3}, exitDamage, "aof verify"},
-		{"a cursor of other records", &aof.DivergedError{Stream: "s", Seq: 3, Why: "lost"}, exitDamage, "begin anew"},
-		{"another next record", &aof.MismatchError{Stream: "s", Expected: 3, Next: 5}, exitDamage, "decide again"},
+		{"a cursor of other records", &aof.DivergedError{Stream: "s", Seq: 3, Why: "lost"}, exitDamage, "start again"},
+		{"another next record", &aof.MismatchError{Stream: "s", Expected: 3, Next: 5}, exitDamage, "before you retry"},
 		{"a full disk", fmt.Errorf("append: %w", disk), exitIO, "free space"},
 		{"a full store", aof.ErrFull, exitIO, "aof trim"},
 		{"a disk too small for a new store", &aof.FullError{}, exitIO, "free space"},
@@ -84,12 +85,14 @@ func TestAStoppedRunSaysHowFarItCame(t *testing.T) {
 	t.Parallel()
 	var stderr strings.Builder
 	a := &app{err: &stderr}
-	err := &stoppedError{far: "3 records are durable", do: "go on with record 4", err: fmt.Errorf("append: %w", syscall.ENOSPC)}
+	err := &stoppedError{
+		far: "3 records are durable", do: "continue with record 4", err: fmt.Errorf("append: %w", syscall.ENOSPC),
+	}
 	if code := a.complain(context.Background(), err); code != exitIO {
 		t.Errorf("exit code %d", code)
 	}
 	want := "aof: append: " + syscall.ENOSPC.Error() + ". 3 records are durable\n" +
-		"     free space on that disk, or trim streams with `aof trim`, then go on with record 4\n"
+		"     free space on that disk, or trim streams with `aof trim`, then continue with record 4\n"
 	if stderr.String() != want {
 		t.Errorf("got:\n%swant:\n%s", stderr.String(), want)
 	}
@@ -107,7 +110,7 @@ func TestASignalIsToldFromAnError(t *testing.T) {
 		{context.Canceled, 143, "aof: interrupted: nothing was changed\n     run the same command again\n"},
 		{&stoppedError{far: "2 done", do: "go on", err: context.Canceled}, 143, "aof: interrupted: 2 done\n     go on\n"},
 		{fmt.Errorf("open: %w", &signalError{syscall.SIGTERM}), 143, "aof: interrupted: nothing was changed\n     run the same command again\n"},
-		{noStream("d", "s"), exitNotFound, "aof: there is no stream s in d\n     `aof ls` shows the streams there are\n"},
+		{noStream("d", "s"), exitNotFound, "aof: there is no stream s in d\n     `aof ls` lists the streams\n"},
 	} {
 		var stderr strings.Builder
 		a := &app{err: &stderr}

@@ -20,8 +20,8 @@ func TestAppendExpectsTheNextRecord(t *testing.T) {
 		expect uint64
 		advice string
 	}{
-		{1, "look at the records from 1 on, which"},
-		{2, "look at the records from 2 on, which"},
+		{1, "check the records from 1 on, which"},
+		{2, "check the records from 2 on, which"},
 		{4, "fewer records than expected"},
 		{1000, "fewer records"},
 		{math.MaxUint64, "fewer records"},
@@ -29,7 +29,8 @@ func TestAppendExpectsTheNextRecord(t *testing.T) {
 		for _, input := range []string{"one\ntwo\n", ""} {
 			args := []string{"append", "orders", "--expect-next", fmt.Sprint(row.expect)}
 			r := c.pipe(input, args...)
-			c.wantFailure(r, exitDamage, fmt.Sprintf("the next record of stream orders is 3, and %d was expected. Of this input 0 records are durable in stream orders", row.expect),
+			c.wantFailure(r, exitDamage, fmt.Sprintf("the next record of stream orders is 3, and %d was expected. "+
+				"From this input, 0 records are durable in stream orders", row.expect),
 				row.advice)
 			if r.stdout != "" || strings.Contains(r.stderr, "`") {
 				t.Errorf("stdout: %q, and a command: %s", r.stdout, r.stderr)
@@ -103,8 +104,10 @@ func TestAnExpectationThatEndsBetweenTwoBatches(t *testing.T) {
 		}
 		failed := ap.hand(t.Context(), batch, []int64{5, 14})
 		err := ap.explain(failed, ap.settle(t.Context()))
-		want := "the next record of stream orders is 4, and 3 was expected. Of this input 2 records are durable in stream orders (seq 1 to 2)"
-		if f := classify(err); f.code != exitDamage || f.what != want || !strings.Contains(f.do, "--skip 2 --expect-next 4 appends the rest") {
+		want := "the next record of stream orders is 4, and 3 was expected. From this input, " +
+			"2 records are durable in stream orders (seq 1 to 2)"
+		if f := classify(err); f.code != exitDamage || f.what != want || !strings.Contains(f.do,
+			"--skip 2 --expect-next 4 to append the rest") {
 			t.Errorf("%+v", f)
 		}
 		if ap.done.Records != 2 || ap.done.Next != 4 || ap.done.Expected != 3 {
@@ -124,14 +127,19 @@ func TestAnAppendThatIsThereIsNotMadeTwice(t *testing.T) {
 	file := c.file("file", "1\n2\n")
 	args := func(more string) []string { return append([]string{"append", "orders"}, strings.Fields(more)...) }
 	for _, row := range []struct{ input, args, far, advice string }{
-		{"1\n2\n3\n", "--expect-next 2", "All that was to be appended is there already, seq 2 to 4", "nothing is left to do"},
-		{"x\n2\n3\n", "--expect-next 3 --skip 1", "All that was to be appended is there already, seq 3 to 4", "nothing is left to do"},
-		{"x\n2\n3\n4\n", "--expect-next 3 --skip 1", "Behind record 1 of this input, 2 records are there already, seq 3 to 4", "append the rest: `aof append orders --skip 3 --expect-next 5`"},
-		{"1\n2\n", "--expect-next 2", "All that was to be appended is there already, seq 2 to 3", "nothing is left to do"},
-		{"1\nx\n", "--expect-next 2", "Of this input 1 record is there already, seq 2", "look at the records from 3 on, which are not those of this input, then decide again: --skip 1 --expect-next 5"},
-		{"x\n", "--expect-next 2", "Of this input 0 records are durable", "look at the records from 2 on, which are not those of this input, then decide again: --expect-next 5"},
-		{"{\"data\":\"3\",\"event_time\":\"2026-01-02T15:04:05Z\"}\n", "--expect-next 4 --format json", "Of this input 0 records are durable", "look at the records from 4 on"},
-		{"3\n4\n", "--expect-next 2 " + file + " -", "Of this input 3 records are there already, seq 2 to 4", "append the rest: `aof append orders " + file + " - --skip 3 --expect-next 5`"},
+		{"1\n2\n3\n", "--expect-next 2", "All of the input is already present, seq 2 to 4", "nothing is left to do"},
+		{"x\n2\n3\n", "--expect-next 3 --skip 1", "All of the input is already present, seq 3 to 4", "nothing is left to do"},
+		{"x\n2\n3\n4\n", "--expect-next 3 --skip 1", "After record 1 of this input, " +
+			"2 records are already present, seq 3 to 4", "append the rest: `aof append orders --skip 3 --expect-next 5`"},
+		{"1\n2\n", "--expect-next 2", "All of the input is already present, seq 2 to 3", "nothing is left to do"},
+		{"1\nx\n", "--expect-next 2", "From this input, 1 record is already present, seq 2", "check the records from 3 " +
+			"on, which differ from this input, then use --skip 1 --expect-next 5"},
+		{"x\n", "--expect-next 2", "From this input, 0 records are durable", "check the records from 2 on, " +
+			"which differ from this input, then use --expect-next 5"},
+		{"{\"data\":\"3\",\"event_time\":\"2026-01-02T15:04:05Z\"}\n", "--expect-next 4 --format json", "From this " +
+			"input, 0 records are durable", "check the records from 4 on"},
+		{"3\n4\n", "--expect-next 2 " + file + " -", "From this input, 3 records are already " +
+			"present, seq 2 to 4", "append the rest: `aof append orders " + file + " - --skip 3 --expect-next 5`"},
 	} {
 		c.wantFailure(c.pipe(row.input, args(row.args)...), exitDamage, row.far, row.advice)
 	}
@@ -152,8 +160,10 @@ func TestAnAppendThatIsThereAndDamaged(t *testing.T) {
 		to          int
 		far, advice string
 	}{
-		{5, "All that was to be appended is there already, seq 1 to 5, of which 2 records are damaged and may be others", "nothing is left to do"},
-		{7, "Of this input 5 records are there already, seq 1 to 5, of which 2 records are damaged and may be others", "`aof append orders --skip 5 --expect-next 6`"},
+		{5, "All of the input is already present, seq 1 to 5, " +
+			"of which 2 records are damaged and could not be compared", "nothing is left to do"},
+		{7, "From this input, 5 records are already present, seq 1 to 5, " +
+			"of which 2 records are damaged and could not be compared", "`aof append orders --skip 5 --expect-next 6`"},
 	} {
 		c.wantFailure(c.pipe(numbered(1, row.to), "append", "orders", "--expect-next", "1"), exitDamage, row.far, row.advice)
 	}
@@ -168,5 +178,6 @@ func TestAnInputThatPausesIsNotComparedOn(t *testing.T) {
 	if _, err := io.WriteString(again.stdin, "1\n"); err != nil {
 		t.Fatal(err)
 	}
-	c.wantFailure(again.wait(), exitDamage, "Of this input 1 record is there already, seq 1", "append the rest: `aof append orders --skip 1 --expect-next 2`")
+	c.wantFailure(again.wait(), exitDamage, "From this input, 1 record is already present, seq 1",
+		"append the rest: `aof append orders --skip 1 --expect-next 2`")
 }

@@ -16,59 +16,47 @@ import (
 	"github.com/aof2/aof/internal/human"
 )
 
-const forgetHelp = `Delete a stream, or with --before its records below SEQ, and wait until no file of the store
-and no object in its bucket holds these records any more. Hot files and packs that hold
-them are removed or rewritten, whatever that costs. A stream that was deleted or trimmed
-before is cleared in the same way. --id selects a stream by its number, which is needed if
-there is a new one of that name; aof info STREAM shows it, and aof segments --json those
-of deleted streams. Name all streams at once that are to be forgotten: they are deleted first,
-and each pack is rewritten once for all of them. --before and --id are for one stream.
+const forgetHelp = `Erase a stream, or with --before its records below SEQ, and wait until no file in the store and
+no object in its bucket contains them. The affected journal files and packs are removed or
+rewritten, which can take a long time. Name several streams at once to rewrite each pack only
+once. This also works for records that were already deleted or trimmed. If the name has been
+reused, select the old stream with --id (aof segments --json shows the IDs).
 
-With --dry-run, it only says how many records would go, and from which files and objects. On
-a terminal, forget asks before it deletes anything; --yes is the answer for those who know.
+Stop the writers first: their next append recreates the stream, possibly with records that were
+in flight. On a terminal, forget asks for confirmation unless you use --yes.
 
-First stop whatever writes there: its next append makes the stream again, and may bring back
-records that it was just sending.
+forget cannot erase other copies: disk snapshots, older object versions, backups, previous
+buckets and copies of the directory. The stream's name stays in the store for a while. In a
+backup, it erases only the backup's files, so run it on the original store too.
 
-In a backup, forget clears the files of that backup. If its original has a bucket, the objects
-there belong to the original: run forget there too.
+If erasure cannot finish, the records are already unreadable. The error lists where they may
+remain and prints a command with --id, which you can repeat until it exits with 0. If nothing is
+left of a stream given by name, the exit code is 3, because the name may be mistyped.
 
-forget cannot see copies: snapshots of the disk, older versions of objects, backups,
-buckets that the store used before, and other copies of the directory. The name of the
-stream stays in the store for a while.
-
-If something cannot be done now, the error says where such records may still be. They
-cannot be read, and it names the command that continues. That has --id, and may be repeated
-until it ends with exit code 0, also if it was done before. A name of which nothing is left
-may be mistyped as well, so it ends with exit code 3.
-
-With --json, each stream has an object on a line of its own, and removed is how many records
-could be read before. A dry run adds where such records are or may be, the size of others
-there that would be written again, how much of the disk that may take for a while, and how
-much is free:
+With --json, there is one line per stream, and removed counts the records that were readable. A
+dry run adds the affected files and objects, the size of the other records to be rewritten, the
+temporary space needed and the free space:
   {"stream":"user-7","id":3,"removed":10}
-  {"stream":"user-7","id":3,"removed":10,"dry_run":true,
-   "files":["journal/0000000000000002.aof"],
+  {"stream":"user-7","id":3,"removed":10,"dry_run":true,"files":["journal/0000000000000002.aof"],
    "objects":["packs/0000000000000001-0000000000000001.pack.zst"],"others_bytes":0,
    "needs_bytes":0,"free_bytes":0}
-until is there if another copy of the store may need some of these objects for so long.
-given_up lists other records that are missing in a damaged file which has to go, as the
-lacks of aof mend does.`
+until is present if objects must stay until then for another copy of the store. given_up lists
+other records lost with a damaged file that must be removed, in the format of lacks in aof repair.`
 
 func (a *app) forgetCommand() *cobra.Command {
 	before, id, dry, yes := number{least: 1}, number{least: 1}, false, false
 	cmd := &cobra.Command{
 		Use:     "forget STREAM... [--before SEQ]",
-		Short:   "Delete records and make sure that nothing holds them any more",
+		Short:   "Erase records from every file and object that contains them",
 		Long:    forgetHelp,
 		Example: "  aof forget user-7 --dry-run\n  aof forget user-7\n  aof forget user-7 user-8 user-9\n  aof forget user-7 --before 1000\n  aof forget --id 3",
 		Args:    arguments(0, -1, "STREAM..."),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 && !id.set {
-				return usagef("for example: aof forget STREAM", "aof forget wants a stream")
+				return usagef("for example: aof forget STREAM", "aof forget requires a stream")
 			}
 			if len(args) > 1 && (id.set || before.set) {
-				return usagef("give one stream, or leave out --before and --id", "--before and --id are for one stream")
+				return usagef("name one stream, or omit --before and --id", "--before and --id work only with one stream")
 			}
 			for _, name := range args {
 				if err := cmp.Or(checkName(name), spareReserved(name, false)); err != nil {
@@ -76,7 +64,7 @@ func (a *app) forgetCommand() *cobra.Command {
 				}
 			}
 			if id.value > 1<<32-1 {
-				return usagef("`aof info STREAM` shows the number of a stream", "--id %d is not the number of a stream", id.value)
+				return usagef("`aof info STREAM` shows the ID of a stream", "--id %d is not a valid stream ID", id.value)
 			}
 			o := aof.ForgetOptions{Before: aof.Seq(before.value), ID: uint32(id.value)}
 			name := strings.Join(args[:min(1, len(args))], "")
@@ -96,9 +84,9 @@ func (a *app) forgetCommand() *cobra.Command {
 			return a.withStore(cmd.Context(), false, forget)
 		},
 	}
-	cmd.Flags().Var(&before, "before", "the seq of the oldest record to keep")
-	cmd.Flags().Var(&id, "id", "the number of the stream, instead of its name or with it")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say what would be removed, and from where")
+	cmd.Flags().Var(&before, "before", "the sequence number of the oldest record to keep")
+	cmd.Flags().Var(&id, "id", "the stream's ID, instead of or in addition to its name")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show what would be erased, and from where")
 	yesFlag(cmd, &yes)
 	return a.jsonFlag(a.changeFlags(cmd))
 }
@@ -156,8 +144,9 @@ func (a *app) wouldForget(v *aof.View, name string, o aof.ForgetOptions) error {
 	if errors.Is(err, aof.ErrNotFound) && name != "" && !lostThread(v.Recovery()) {
 		return &failure{
 			code: exitNotFound,
-			what: fmt.Sprintf("there is no stream %s in %s, and no complete file has records of one that was deleted", quoteName(name), a.dir),
-			do: "if it was deleted a short time ago, the file that is being written may have some: `" +
+			what: fmt.Sprintf("there is no stream %s in %s, and no complete file has records of a deleted stream "+
+				"with that name", quoteName(name), a.dir),
+			do: "if it was deleted recently, the open journal file may still have some: `" +
 				commandFor("forget", name) + "` removes those too",
 			err: err,
 		}
@@ -175,17 +164,18 @@ func (a *app) wouldForget(v *aof.View, name string, o aof.ForgetOptions) error {
 
 func (p forgetPlan) text(w io.Writer) {
 	if !p.there && len(p.Files)+len(p.Objects) == 0 {
-		fmt.Fprintln(w, p.who()+": no file of this store and no object in its bucket is known to have records of it")
+		fmt.Fprintln(w, p.who()+": no file in this store and no object in its bucket is known to contain its records")
 		p.original(w)
 		return
 	}
-	fmt.Fprintf(w, "%s: would be forgotten, with %s\n", p.who(), plural(p.Removed, "record"))
+	fmt.Fprintf(w, "%s: would be erased, with %s\n", p.who(), plural(p.Removed, "record"))
 	if len(p.GivenUp) > 0 {
-		fmt.Fprintln(w, "a damaged file would go, and other records that are missing in it would be given up. `aof mend BACKUP` takes them from a backup:")
+		fmt.Fprintln(w, "a damaged file would be removed, and other records missing from it would be marked as lost. "+
+			"`aof repair BACKUP` recovers them:")
 		lackedText(w, p.GivenUp)
 	}
 	if len(p.Files)+len(p.Objects) > 0 {
-		fmt.Fprintln(w, "these hold such records, or may, and would be removed or written again without them:")
+		fmt.Fprintln(w, "these may contain the records, and would be removed or rewritten:")
 	}
 	for _, file := range p.Files {
 		fmt.Fprintln(w, "  "+file)
@@ -194,23 +184,26 @@ func (p forgetPlan) text(w io.Writer) {
 		fmt.Fprintln(w, "  "+key+" in the bucket")
 	}
 	if p.Others > 0 {
-		fmt.Fprintf(w, "other records in the same packs, %s before compression, would be written again\n", sizeText(p.Others))
+		fmt.Fprintf(w, "other records in the same packs, %s before compression, would be rewritten\n", sizeText(p.Others))
 	}
 	switch {
 	case p.Needs > p.Free:
-		fmt.Fprintf(w, "that may take up to %s of the disk for a while, and %s are free: free some first if you can\n", sizeText(p.Needs), sizeText(p.Free))
+		fmt.Fprintf(w, "that may temporarily need up to %s of disk space, and %s are free: free some first if you can\n",
+			sizeText(p.Needs), sizeText(p.Free))
 	case p.Needs > 0:
-		fmt.Fprintf(w, "that may take up to %s of the disk for a while, and %s are free\n", sizeText(p.Needs), sizeText(p.Free))
+		fmt.Fprintf(w, "that may temporarily need up to %s of disk space, and %s are free\n", sizeText(p.Needs),
+			sizeText(p.Free))
 	}
 	if p.Until != "" {
-		fmt.Fprintf(w, "not before %s: another copy of this store may need what is in the bucket. If none is in use, `aof upload --adopt` ends that\n", p.Until)
+		fmt.Fprintf(w, "not before %s: another copy of this store may need the objects. If none is in use, "+
+			"run `aof upload --adopt`\n", p.Until)
 	}
 	p.original(w)
-	fmt.Fprintln(w, "out of reach: "+outOfReach)
+	fmt.Fprintln(w, "not covered: "+outOfReach)
 }
 
 // outOfReach is what no command of the store can see.
-const outOfReach = "snapshots of the disk, older versions of objects, backups, buckets that the store used before, and other copies of the directory"
+const outOfReach = "disk snapshots, older object versions, backups, previous buckets, and other copies of the directory"
 
 func (a *app) forget(ctx context.Context, s *aof.Store, name string, o aof.ForgetOptions) error {
 	if err := spareReservedByID(s.Streams(), o.ID); err != nil {
@@ -265,18 +258,19 @@ func notForgotten(dir string, name string, r aof.Recovery, err error) error {
 	case errors.Is(err, aof.ErrFenced) && r.Backup: // where another program has it open with that bucket
 		return &failure{
 			code: exitUnavailable,
-			what: "this store is a backup, and is open with the bucket of the original. Nothing was forgotten",
-			do:   "end the program that has it open" + runAgain,
+			what: "this store is a backup, and is open with the bucket of the original. Nothing was erased",
+			do:   "stop the program that has it open" + runAgain,
 			err:  err,
 		}
 	case errors.Is(err, aof.ErrInvalid):
-		return &failure{code: exitUsage, what: plain(err), do: "`aof forget --id NUMBER` says which stream is meant", err: err}
+		return &failure{code: exitUsage, what: plain(err), do: "select the stream with `aof forget --id NUMBER`", err: err}
 	case errors.Is(err, aof.ErrNotFound) && name != "" && !lostThread(r):
 		return &failure{
 			code: exitNotFound,
-			what: fmt.Sprintf("there is no stream %s in %s, and nothing is left of one that was deleted", quoteName(name), dir),
-			do:   "look at the streams there are with `aof ls`. If it was forgotten before, that is done",
-			err:  err,
+			what: fmt.Sprintf("there is no stream %s in %s, and nothing is left of a deleted stream with that name",
+				quoteName(name), dir),
+			do:  "check the name with `aof ls`. If the stream was erased earlier, nothing is left to do",
+			err: err,
 		}
 	case errors.Is(err, aof.ErrNotFound) && name != "":
 		return streamError(dir, name, r, err)
@@ -287,10 +281,11 @@ func notForgotten(dir string, name string, r aof.Recovery, err error) error {
 // noteForget says why forgetting takes long.
 func noteForget(note noter, s *aof.Store) {
 	if n := s.Stats().Queues.Erase.Waiting; n > 0 {
-		note("%s to be cleared in the bucket first. If a program was killed, and the bucket keeps the keys of deleted objects, that takes two minutes, because an upload may still arrive", isAre(uint64(n), "object"))
+		note("%s to be cleared in the bucket first. After a crash, this takes two minutes if the bucket keeps the keys "+
+			"of deleted objects, because an upload may still arrive", isAre(uint64(n), "object"))
 		return
 	}
-	note("packs that hold such records are written again without them, which takes as long as reading and writing their other records")
+	note("rewriting the packs that contain these records, which takes as long as copying their other records")
 }
 
 // who is the stream, by its name or else by its number.
@@ -304,7 +299,7 @@ func (r forgetReport) who() string {
 func (r forgetReport) text(w io.Writer) {
 	r.line(w)
 	r.original(w)
-	fmt.Fprintln(w, "not looked at: "+outOfReach)
+	fmt.Fprintln(w, "not covered: "+outOfReach)
 }
 
 // line is what became of one stream.
@@ -313,9 +308,10 @@ func (r forgetReport) line(w io.Writer) {
 	if r.backup {
 		where = "no file of this backup"
 	}
-	fmt.Fprintf(w, "%s: forgotten, with %s: %s holds them any more\n", r.who(), plural(r.Removed, "record"), where)
+	fmt.Fprintf(w, "%s: erased, with %s: %s holds them any more\n", r.who(), plural(r.Removed, "record"), where)
 	if len(r.GivenUp) > 0 {
-		fmt.Fprintln(w, "a damaged file had to go, in which other records were missing. `aof mend BACKUP` still takes them from a backup:")
+		fmt.Fprintln(w,
+			"a damaged file was removed, and other records were missing from it. `aof repair BACKUP` can still recover them:")
 		lackedText(w, r.GivenUp)
 	}
 }
@@ -345,28 +341,30 @@ func (a *app) remains(again string, backup bool, left *aof.RemainsError) error {
 	if !left.Until.IsZero() {
 		return &failure{
 			code: exitUnavailable,
-			what: fmt.Sprintf("%s. Another copy of this store may need some of it, which stays at least until %s", far, left.Until.UTC().Format(time.RFC3339)),
-			do:   "if no other copy is in use, end that with `aof upload --adopt`. Then go on with `" + again + "`",
-			err:  left,
+			what: fmt.Sprintf("%s. Another copy of this store may need some of these objects, so they stay at least until %s",
+				far, left.Until.UTC().Format(time.RFC3339)),
+			do:  "if no other copy is in use, run `aof upload --adopt`. Then continue with `" + again + "`",
+			err: left,
 		}
 	}
 	if backup && errors.Is(left, aof.ErrUnavailable) {
 		return &failure{
 			code: exitUnavailable,
-			what: "other records are in the same files of this backup, and else only in the bucket of the original. " + sentence(far),
-			do:   "run `aof forget` in the original, make a new backup with --all, and remove this one",
-			err:  left,
+			what: "these files of the backup also hold other records, " +
+				"whose only other copy is in the bucket of the original. " + sentence(far),
+			do:  "run `aof forget` in the original, make a new backup with --all, and remove this one",
+			err: left,
 		}
 	}
 	if a.settings.Given.HotOnly && errors.Is(left, aof.ErrInvalid) {
 		return &failure{
 			code: exitUsage,
-			what: "hot_only keeps files from being cut into packs, and other records are in the same files. " + sentence(far),
-			do:   "leave out hot_only, then go on with `" + again + "`. `aof config` shows where it comes from",
+			what: "hot_only prevents compression into packs, and the same files hold other records. " + sentence(far),
+			do:   "turn off hot_only, then continue with `" + again + "`. `aof config` shows where it is set",
 			err:  left,
 		}
 	}
-	return &stoppedError{far: far, do: "go on with `" + again + "`", err: left.Err}
+	return &stoppedError{far: far, do: "continue with `" + again + "`", err: left.Err}
 }
 
 // holders names the files and objects that may hold records. Of many it names a few: a dry run lists them all.

@@ -32,7 +32,10 @@ func (a *app) forgetMany(ctx context.Context, s *aof.Store, names []string) erro
 	case err != nil && len(found) == 0: // nothing was looked at
 		return notForgotten(a.dir, "", s.Recovery(), err)
 	case err != nil:
-		return &stoppedError{far: "some of the streams may be deleted, and none is sure to be forgotten", do: "run the same command again", err: err}
+		return &stoppedError{
+			far: "some of the streams may be deleted, but none is known to be erased", do: "run the same command again",
+			err: err,
+		}
 	}
 	var missing []string
 	for i, name := range names {
@@ -52,7 +55,7 @@ func (a *app) forgetMany(ctx context.Context, s *aof.Store, names []string) erro
 	}
 	if !a.json {
 		forgetReport{backup: isBackup(s)}.original(a.out)
-		fmt.Fprintln(a.out, "not looked at: "+outOfReach)
+		fmt.Fprintln(a.out, "not covered: "+outOfReach)
 	}
 	return noneOf(a.dir, missing, names)
 }
@@ -62,14 +65,14 @@ func noneOf(dir string, missing, names []string) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	others := ". All others are forgotten"
+	others := ". All others are erased"
 	if len(missing) == len(names) {
 		others = ""
 	}
 	return &failure{
 		code: exitNotFound,
-		what: fmt.Sprintf("there is nothing in %s of these streams: %s%s", dir, spaced(missing), others),
-		do:   "look at the streams there are with `aof ls`. If these were forgotten before, that is done",
+		what: fmt.Sprintf("%s has no trace of these streams: %s%s", dir, spaced(missing), others),
+		do:   "check the names with `aof ls`. If the streams were erased earlier, nothing is left to do",
 		err:  aof.ErrNotFound,
 	}
 }
@@ -89,7 +92,7 @@ func (a *app) wouldForgetMany(v *aof.View, names []string) error {
 		return noneOf(a.dir, missing, names)
 	}
 	if len(missing) > 0 {
-		a.note("there is nothing in %s of these streams: %s", a.dir, spaced(missing))
+		a.note("%s has no trace of these streams: %s", a.dir, spaced(missing))
 	}
 	return nil
 }

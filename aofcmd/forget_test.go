@@ -27,14 +27,16 @@ func TestForget(t *testing.T) {
 	if got := c.ok("cat", "orders"); got != "1\n2\n3\n" {
 		t.Errorf("the other stream: %q", got)
 	}
-	c.fails(exitNotFound, []string{"there is no stream user-7 in " + c.dir + ", and nothing is left of one that was deleted", "that is done"}, "forget", "user-7")
+	c.fails(exitNotFound, []string{"there is no stream user-7 in " + c.dir +
+		", and nothing is left of a deleted stream with that name", "nothing is left to do"}, "forget", "user-7")
 	c.ok("forget", "--id", "2") // as whoever was interrupted repeats it
-	if got := c.ok("forget", "--id", "2", "--dry-run"); !strings.HasPrefix(got, "stream 2: no file of this store and no object in its bucket is known") {
+	if got := c.ok("forget", "--id", "2", "--dry-run"); !strings.HasPrefix(got,
+		"stream 2: no file in this store and no object in its bucket is known") {
 		t.Errorf("of what is forgotten: %s", got)
 	}
 	c.fails(exitNotFound, []string{"7"}, "forget", "--id", "7")
-	c.fails(exitUsage, []string{"future"}, "forget", "orders", "--before", "9")
-	c.fails(exitUsage, []string{"wants a stream"}, "forget")
+	c.fails(exitUsage, []string{"beyond the end"}, "forget", "orders", "--before", "9")
+	c.fails(exitUsage, []string{"requires a stream"}, "forget")
 }
 
 // Where hot_only keeps the records of others in the same file, the advice is to leave it out, and that helps.
@@ -43,8 +45,10 @@ func TestForgetWithHotOnly(t *testing.T) {
 	c := newCLI(t)
 	c.okPipe("1\n", "append", "orders", "--hot-only")
 	c.okPipe("a\n", "append", "user-7", "--hot-only")
-	c.fails(exitUsage, []string{"hot_only keeps files from being cut", "may still be in journal/", "leave out hot_only", "go on with `aof forget --id 2`"}, "forget", "user-7", "--hot-only")
-	if got := c.ok("forget", "--id", "2"); !strings.Contains(got, "forgotten") {
+	c.fails(exitUsage,
+		[]string{"hot_only prevents compression", "may still be in journal/", "turn off hot_only", "continue with " +
+			"`aof forget --id 2`"}, "forget", "user-7", "--hot-only")
+	if got := c.ok("forget", "--id", "2"); !strings.Contains(got, ": erased") {
 		t.Errorf("printed %s", got)
 	}
 }
@@ -67,7 +71,8 @@ func TestFewOfManyFilesAreNamed(t *testing.T) {
 // Whoever forgets something on a nearly full disk is told before what that takes.
 func TestADryRunSaysWhatRoomForgettingTakes(t *testing.T) {
 	t.Parallel()
-	for free, want := range map[int64]string{2 << 20: "up to 3 MiB of the disk for a while, and 2 MiB are free: free some first if you can\n", 4 << 20: "for a while, and 4 MiB are free\n"} {
+	for free, want := range map[int64]string{2 << 20: "up to 3 MiB of disk space, and 2 MiB are free: " +
+		"free some first if you can\n", 4 << 20: "of disk space, and 4 MiB are free\n"} {
 		var b strings.Builder
 		forgetPlan{Files: []string{"journal/1"}, Needs: 3 << 20, Free: free}.text(&b)
 		if !strings.Contains(b.String(), want) {
@@ -98,14 +103,15 @@ func TestForgetSeveral(t *testing.T) {
 	for _, name := range []string{"orders", "user-7", "user-8", "user-9"} {
 		c.okPipe("1\n2\n", "append", name)
 	}
-	c.fails(exitUsage, []string{"for one stream"}, "forget", "user-7", "user-8", "--before", "2")
+	c.fails(exitUsage, []string{"only with one stream"}, "forget", "user-7", "user-8", "--before", "2")
 	if got := c.ok("forget", "user-7", "user-8", "--dry-run", "--json"); strings.Count(got, "\n") != 2 {
 		t.Errorf("planned %s", got)
 	}
 	if got := c.ok("forget", "user-7", "user-8", "--json"); got != `{"stream":"user-7","id":2,"removed":2}`+"\n"+`{"stream":"user-8","id":3,"removed":2}`+"\n" {
 		t.Errorf("printed %s", got)
 	}
-	c.fails(exitNotFound, []string{"of these streams: user-7 nobody. All others are forgotten"}, "forget", "user-7", "user-9", "nobody")
+	c.fails(exitNotFound, []string{"of these streams: user-7 nobody. All others are erased"}, "forget", "user-7",
+		"user-9", "nobody")
 	if got := c.ok("ls"); !strings.Contains(got, "orders") || strings.Contains(got, "user") {
 		t.Errorf("left %s", got)
 	}

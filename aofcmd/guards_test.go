@@ -146,7 +146,8 @@ func TestTopFollowsNoRedirect(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := run(t, u, "secret", "", "top"); r.code == exitDone || !strings.Contains(r.stderr, "leads to "+elsewhere.URL) {
+	if r := run(t, u, "secret", "", "top"); r.code == exitDone || !strings.Contains(r.stderr,
+		"redirecting to "+elsewhere.URL) {
 		t.Errorf("%+v", r)
 	}
 }
@@ -163,7 +164,7 @@ func TestNoCommandLineIsNotThatOfTheProcess(t *testing.T) {
 		t.Errorf("a request: exit code %d, %v; %s", code, err, said)
 	}
 	code = Run(nil, eof{}, io.Discard, &near)
-	if said := near.String(); code != exitUsage || !strings.Contains(said, "no verb was given") {
+	if said := near.String(); code != exitUsage || !strings.Contains(said, "no command was given") {
 		t.Errorf("Run: exit code %d; %s", code, said)
 	}
 }

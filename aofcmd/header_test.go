@@ -18,7 +18,7 @@ func TestMendExitsWithZeroOnlyIfTheStoreAcceptsAppends(t *testing.T) {
 		}
 	}
 	c.flip(open.path, 50) // one changed byte is left
-	c.wantFailure(c.run("verify"), exitDamage, "no record is harmed")
+	c.wantFailure(c.run("verify"), exitDamage, "no record is damaged")
 	c.ok2("mend", backup)
 	c.ok("verify")
 	c.okPipe("more\n", "append", "orders")

@@ -27,7 +27,7 @@ func TestAnExportAndItsImportKeepTypesAndHeaders(t *testing.T) {
 		t.Errorf("the copy is\n%sof\n%s", got, export)
 	}
 	again := []string{"append", "copy", "--format", "json", "--expect-next", "1"}
-	c.wantFailure(c.pipe(export, again...), exitDamage, "is there already")
+	c.wantFailure(c.pipe(export, again...), exitDamage, "is already present")
 	c.wantFailure(c.pipe(strings.Replace(export, "Ada", "Bob", 1), again...), exitDamage, "from 3 on")
 }
 
@@ -53,7 +53,7 @@ func TestCatPrintsSomeTypes(t *testing.T) {
 		}
 	}
 	near.wantText(near.run("cat", "s", "--type", "Paid").stderr, `some have the type "paid"`)
-	away.wantText(away.run("cat", "s", "--type", "Paid").stderr, "Types are exact")
+	away.wantText(away.run("cat", "s", "--type", "Paid").stderr, "Types are case-sensitive")
 	file := filepath.Join(near.dir, "journal", "0000000000000001.aof")
 	if got := near.run("cat", "--file", file, "--type", "paid"); got.stdout != "1\n3\n" {
 		t.Errorf("of a file: %+v", got)
@@ -64,12 +64,12 @@ func TestBadTypesAndHeadersOnTheCommandLine(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
 	for says, args := range map[string][]string{
-		`NAME=VALUE, not "by"`:      {"append", "s", "--header", "by"},
-		`have the name "a"`:         {"append", "s", "--header", "a=1", "--header", "a=2"},
-		`character: "\x1b[2J"`:      {"append", "s", "--type", "\x1b[2J"},
-		"each line has its own":     {"append", "s", "--type", "a", "--format", "json"},
-		"no meaning with --follow":  {"append", "s", "log", "--type", "a", "--follow"},
-		`control character: "a\nb"`: {"cat", "s", "--type", "a\nb"},
+		`NAME=VALUE, not "by"`:         {"append", "s", "--header", "by"},
+		`have the name "a"`:            {"append", "s", "--header", "a=1", "--header", "a=2"},
+		`character: "\x1b[2J"`:         {"append", "s", "--type", "\x1b[2J"},
+		"each line has its own":        {"append", "s", "--type", "a", "--format", "json"},
+		"cannot be used with --follow": {"append", "s", "log", "--type", "a", "--follow"},
+		`control character: "a\nb"`:    {"cat", "s", "--type", "a\nb"},
 	} {
 		c.fails(exitUsage, []string{says}, args...)
 	}

@@ -33,10 +33,10 @@ func (a *app) help(cmd *cobra.Command, _ []string) {
 	own, shared := ownFlags(cmd)
 	fmt.Fprintf(w, "\nFlags:\n%s", own.FlagUsages())
 	if cmd.HasParent() {
-		fmt.Fprintf(w, "\nFlags of all verbs:\n%s", cmd.InheritedFlags().FlagUsages())
+		fmt.Fprintf(w, "\nGlobal flags:\n%s", cmd.InheritedFlags().FlagUsages())
 	}
 	if slices.Contains(a.args, "-h") {
-		fmt.Fprintf(w, "\n`%s --help` says more.\n", cmd.CommandPath())
+		fmt.Fprintf(w, "\nRun `%s --help` for details.\n", cmd.CommandPath())
 		return
 	}
 	fmt.Fprintf(w, "\n%s\n", strings.TrimSpace(cmd.Long))
@@ -85,7 +85,7 @@ func helpSettings(w io.Writer, shared *pflag.FlagSet) {
 	switch {
 	case n == 0:
 	case n <= fewSettings:
-		fmt.Fprintf(w, "\nSettings of the store:\n%s", shared.FlagUsages())
+		fmt.Fprintf(w, "\nStore settings:\n%s", shared.FlagUsages())
 	default:
 		fmt.Fprintf(w, "\nThis command accepts %d more store settings as flags. `aof config --help` lists them.\n", n)
 	}

@@ -22,8 +22,8 @@ type span struct{ from, to number }
 func newSpan() *span { return &span{from: number{least: 1}, to: number{least: 1}} }
 
 func (r *span) flags(f *pflag.FlagSet, verb string) {
-	f.Var(&r.from, "from", "the seq of the first record to "+verb)
-	f.Var(&r.to, "to", "the seq of the last record")
+	f.Var(&r.from, "from", "the sequence number of the first record to "+verb)
+	f.Var(&r.to, "to", "the sequence number of the last record")
 }
 
 func (r *span) check() error {
@@ -37,18 +37,16 @@ func (a *app) hydrateCommand() *cobra.Command {
 	r := newSpan()
 	cmd := &cobra.Command{
 		Use:   "hydrate STREAM",
-		Short: "Bring records back from the bucket to the disk",
-		Long: `Bring packs that hold records of STREAM and are only in the bucket back to the disk, and
-wait until they are there. From then on these records are read without the bucket. Each
-pack is compared with what was uploaded before it is used. Packs that are already on the
-disk are checked too: a damaged one is fetched again and replaced. A single changed byte
-in an object is undone on its way to the disk. Then hydrate uploads, which replaces the object.
+		Short: "Download records from the bucket to the disk",
+		Long: `Download the packs with records of STREAM that are only in the bucket, so that those records can
+be read from the disk. Each pack is verified, and a damaged local pack is downloaded again. If an
+object has a single corrupt byte, hydrate corrects it and uploads a replacement.
 
-Packs stay within warm_budget. To make room, other packs that the bucket has are removed
-from the disk: first those brought back earlier, then the oldest. A range that does not
-fit as a whole is refused. What came back is removed again when new packs need the room.
+Packs must fit in warm_budget. To free space, other uploaded packs are evicted: first those
+hydrated earlier, then the oldest. A range that does not fit is refused. Hydrated packs are
+evicted again when new packs need the space.
 
-With --json, packs and bytes are what was brought back:
+With --json, packs and bytes count what was downloaded:
   {"stream":"orders","packs":2,"bytes":9000,"seconds":0.2}`,
 		Example: "  aof hydrate orders\n  aof hydrate orders --from 1000 --to 2000 --json",
 		Args:    arguments(1, 1, "STREAM"),
@@ -68,13 +66,13 @@ func (a *app) evictCommand() *cobra.Command {
 	r := newSpan()
 	cmd := &cobra.Command{
 		Use:   "evict STREAM",
-		Short: "Remove records from the disk that are in the bucket",
-		Long: `Remove packs that hold records of STREAM from the disk, if the bucket is known to have
-them. Nothing is lost: these records are then read from the bucket, and so are those of
-other streams in the same packs. Packs that are not uploaded yet stay, and so do hot files;
-` + "`aof upload`" + ` puts all of them into the bucket.
+		Short: "Free disk space by removing local copies of uploaded packs",
+		Long: `Remove the uploaded packs with records of STREAM from the disk. Nothing is lost: their records,
+including those of other streams in the same packs, are then read from the bucket. Journal files
+and packs that are not uploaded yet stay on the disk;
+` + "`aof upload`" + ` uploads all of them.
 
-With --json, packs and bytes are what was removed from the disk, and kept is what stayed:
+With --json, packs and bytes count what was removed, and kept lists the packs that stayed:
   {"stream":"orders","packs":2,"bytes":9000,
    "kept":[{"pack":7,"bytes":4000,"why":"it is not uploaded yet"}]}`,
 		Example: "  aof evict orders\n  aof evict orders --to 1000 --json",
@@ -98,7 +96,8 @@ func (a *app) withBucketOf(ctx context.Context, name, what string, use func(*aof
 			return noBucket("nothing can be " + what)
 		}
 		if a.settings.Given.HotOnly {
-			return usagef("leave out hot_only. `aof config` shows where it comes from", "nothing can be %s, because hot_only leaves packs where they are", what)
+			return usagef("turn off hot_only. `aof config` shows where it is set",
+				"nothing can be %s, because hot_only prevents moving packs", what)
 		}
 		st, err := s.Stream(ctx, name)
 		if err != nil {
@@ -119,20 +118,26 @@ func (a *app) hydrate(ctx context.Context, name string, r *span) error {
 		}})
 		report.Packs = int(s.Stats().Hydrated - before)
 		if err := replaceObjects(ctx, s); err != nil {
-			a.note("a damaged object was not put again: %s. `aof verify --tier all` names it", plain(err))
+			a.note("a damaged object was not replaced: %s. `aof verify --tier all` identifies it", plain(err))
 		}
 		return err
 	})
 	p.done()
 	switch full := (*aof.FullError)(nil); {
 	case errors.As(err, &full):
-		do := "hydrate a smaller range with --from and --to, raise warm_budget, or run `aof upload` first, so that other packs may go"
+		do := "hydrate a smaller range with --from and --to, raise warm_budget, " +
+			"or run `aof upload` first so that other packs can be evicted"
 		if full.UploadErr != nil {
-			do = "raise warm_budget: while nothing is uploaded no other pack goes for it"
+			do = "raise warm_budget: no other pack can be evicted while nothing is uploaded"
 		}
-		return &failure{code: exitIO, what: fmt.Sprintf("%s. Before that, %s came", plain(err), plural(report.Packs, "pack")), do: do, err: err}
+		return &failure{
+			code: exitIO, what: fmt.Sprintf("%s. Downloaded so far: %s", plain(err), plural(report.Packs, "pack")), do: do,
+			err: err,
+		}
 	case err != nil && report.Packs > 0:
-		return &stoppedError{far: plural(report.Packs, "pack") + " came back to the disk before", do: "`aof hydrate` goes on from there", err: err}
+		return &stoppedError{
+			far: plural(report.Packs, "pack") + " downloaded so far", do: "run `aof hydrate` again to continue", err: err,
+		}
 	case err != nil:
 		return err
 	}
@@ -176,7 +181,9 @@ func (a *app) evict(ctx context.Context, name string, r *span) error {
 			report.Kept = append(report.Kept, wire.Kept{Pack: k.ID, Bytes: k.Bytes, Why: k.Why})
 		}
 		if err != nil && rep.Packs > 0 {
-			return &stoppedError{far: plural(rep.Packs, "pack") + " went from the disk before", do: "`aof evict` goes on from there", err: err}
+			return &stoppedError{
+				far: plural(rep.Packs, "pack") + " evicted so far", do: "run `aof evict` again to continue", err: err,
+			}
 		}
 		return err
 	})
@@ -205,10 +212,10 @@ func evictedText(r wire.Evicted, w io.Writer, hot int) {
 		fmt.Fprintf(w, "%s: evicted %s, %s; they are now only in the bucket", quoteName(r.Stream), plural(r.Packs, "pack"), sizeText(r.Bytes))
 	}
 	if len(r.Kept) > 0 {
-		fmt.Fprintf(w, "; %s not uploaded yet: `aof upload` puts them there", isAre(uint64(len(r.Kept)), "pack"))
+		fmt.Fprintf(w, "; %s not uploaded yet: run `aof upload`", isAre(uint64(len(r.Kept)), "pack"))
 	}
 	if hot > 0 {
-		fmt.Fprintf(w, "; %s with its records kept until the room is needed", plural(hot, "hot file"))
+		fmt.Fprintf(w, "; %s with its records kept until the space is needed", plural(hot, "journal file"))
 	}
 	fmt.Fprintln(w)
 }

@@ -74,7 +74,7 @@ func TestHydrateRepairsADamagedPack(t *testing.T) {
 	c.ok(append([]string{"hydrate", "orders"}, roomyFlags...)...)
 	path := filepath.Join(c.dir, decode[segmentsReport](t, c.ok("segments", "--json")).Packs[0].Path)
 	c.flipMiddle(path)
-	c.fails(exitDamage, []string{"`aof hydrate orders` fetches them again\n"}, "verify")
+	c.fails(exitDamage, []string{"`aof hydrate orders` downloads them again\n"}, "verify")
 	c.wantText(c.ok(append([]string{"hydrate", "orders"}, roomyFlags...)...), "orders: hydrated 1 pack, ")
 	c.ok("verify")
 }
@@ -84,18 +84,20 @@ func TestWhatKeepsFromHydratingIsNamed(t *testing.T) {
 	t.Parallel()
 	c, _ := frozen(t)
 	for _, verb := range []string{"hydrate", "evict"} {
-		c.fails(exitUsage, []string{"because no setting names a bucket", "--cold URL"}, verb, "orders", "--cold", "none")
-		c.fails(exitUsage, []string{"because hot_only leaves packs where they are", "leave out hot_only"}, verb, "orders", "--hot-only")
+		c.fails(exitUsage, []string{"because no bucket is configured", "--cold URL"}, verb, "orders", "--cold", "none")
+		c.fails(exitUsage, []string{"because hot_only prevents moving packs", "turn off hot_only"}, verb, "orders",
+			"--hot-only")
 		c.fails(exitNotFound, []string{"there is no stream nothing", "aof ls"}, verb, "nothing")
 		c.fails(exitUsage, []string{"--to 1 is before --from 2"}, verb, "orders", "--from", "2", "--to", "1")
-		c.fails(exitUsage, []string{"wants STREAM"}, verb)
+		c.fails(exitUsage, []string{"requires STREAM"}, verb)
 	}
 	c.fails(exitNotFound, []string{"there is no store"}, "hydrate", "orders", "--dir", filepath.Join(t.TempDir(), "none"))
 	aside := copyDir(t, c.dir)
 	other := &cli{t: t, dir: aside} // goes on with the bucket
 	other.okPipe("a record\n", append([]string{"append", "orders"}, coldFlags...)...)
 	c.wantText(other.run(append([]string{"upload"}, coldFlags...)...).stderr, "last used in another directory", "`aof upload --adopt`")
-	c.fails(exitUnavailable, []string{"the bucket is not this store's", "find out which store"}, append([]string{"evict", "orders"}, coldFlags...)...)
+	c.fails(exitUnavailable, []string{"the bucket is not this store's", "which store should own the bucket"},
+		append([]string{"evict", "orders"}, coldFlags...)...)
 	hydrate := append([]string{"hydrate", "orders", "--to", "1"}, roomyFlags...)
 	c.wantText(c.ok2(hydrate...), "orders: hydrated 1 pack, ") // that can be read all the same
 }
@@ -105,7 +107,7 @@ func TestHydrateUndoesAChangedByteAsVerifyAdvises(t *testing.T) {
 	c, bucket := frozen(t)
 	path := filepath.Join(bucket, decode[segmentsReport](t, c.ok("segments", "--json")).Packs[0].Key)
 	c.flipMiddle(path)
-	c.fails(exitDamage, []string{"`aof hydrate STREAM` brings all its records back"}, "verify", "--tier", "all")
+	c.fails(exitDamage, []string{"`aof hydrate STREAM` recovers all its records"}, "verify", "--tier", "all")
 	c.ok2(append([]string{"hydrate", "orders"}, roomyFlags...)...)
 	c.ok("verify", "--tier", "all")
 }

@@ -20,10 +20,10 @@ import (
 func needBucket(s *aof.Store, flag string) error {
 	if o := s.Options(); o.Cold == nil || o.HotOnly {
 		if o.HotOnly {
-			return usagef("leave out hot_only", "%s needs a bucket, and with hot_only nothing is uploaded", flag)
+			return usagef("turn off hot_only", "%s needs a bucket, and hot_only disables uploads", flag)
 		}
-		const do = "name it with --cold URL, AOF_COLD or cold in aof.toml"
-		return usagef(do, "%s needs a bucket, and no setting names one", flag)
+		const do = "set one with --cold URL, AOF_COLD or cold in aof.toml"
+		return usagef(do, "%s needs a bucket, and none is configured", flag)
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func (t *lastingTarget) mayLack(how string) error {
 	return &failure{
 		code: exitDamage, err: aof.ErrDiverged,
 		what: fmt.Sprintf("%s during this append: stream %s may lack records of the input", how, quoteName(t.stream.Name())),
-		do:   "look which records of the input it has, and append the others with --skip",
+		do:   "check which input records the stream has, and append the rest with --skip",
 	}
 }
 
@@ -123,8 +123,8 @@ func (ap *appender) awaitBucket(ctx context.Context, n int) error {
 			gone := errors.Is(err, aof.ErrClosed) || errors.Is(err, aof.ErrUnavailable) || errors.Is(err, errAway)
 			if gone && ctx.Err() == nil {
 				ap.serverGone = true
-				const do = "see that it answers again"
-				return &failure{code: exitUnavailable, err: err, what: "the server has gone: " + plain(err), do: do}
+				const do = "make sure that it is running again"
+				return &failure{code: exitUnavailable, err: err, what: "the server disconnected: " + plain(err), do: do}
 			}
 			return err
 		}
@@ -135,14 +135,14 @@ func (ap *appender) awaitBucket(ctx context.Context, n int) error {
 
 // noteBucketWait says why the wait lasts, or where to find out.
 func (ap *appender) noteBucketWait() {
-	why := "If that lasts, `aof top` says why"
+	why := "If this continues, `aof status` shows why"
 	if near, ok := ap.to.(*nearTarget); ok {
 		why = "No upload has failed so far"
 		if err := near.store.Stats().UploadErr; err != nil {
 			why = "The last upload failed: " + plain(err)
 		}
 	}
-	ap.note("waiting for the bucket; Ctrl-C ends the wait. %s", why)
+	ap.note("waiting for the bucket (Ctrl-C stops waiting). %s", why)
 }
 
 // checkInBucket refuses cat --in-bucket where it could print nothing. own says that this process has opened the store.
@@ -153,7 +153,7 @@ func (o *catOptions) checkInBucket(s *aof.Store, own bool) error {
 	if err := needBucket(s, "--in-bucket"); err != nil || !o.follow || !own {
 		return err
 	}
-	return usagef("start `aof serve`, or leave out -f", "--in-bucket with -f needs a program that serves the store")
+	return usagef("start `aof serve`, or leave out -f", "--in-bucket with -f needs a running server")
 }
 
 // boundsInBucket ends the bounds of a stream where the bucket does, or before record from if that is later.

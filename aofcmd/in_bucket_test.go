@@ -36,7 +36,7 @@ func TestAppendAndCatKeepToTheBucket(t *testing.T) {
 			}
 		}
 		if !served {
-			c.fails(exitUsage, []string{"needs a program"}, with("cat", "s", "--in-bucket", "-f")...)
+			c.fails(exitUsage, []string{"needs a running server"}, with("cat", "s", "--in-bucket", "-f")...)
 			continue
 		}
 		if info := c.ok("info"); !strings.HasPrefix(info, "the bucket has everything up to ") {
@@ -64,14 +64,14 @@ func TestInfoDoesNotCountWhatTheTailHasAsOnlyHere(t *testing.T) {
 	for range 3 { // the first upload is one of packs
 		c.okPipe("1\n", "append", "s", "--ack", "bucket")
 	}
-	c.wantText(c.ok("info"), "the bucket has everything\n", "only here  none")
+	c.wantText(c.ok("info"), "the bucket has everything\n", "backlog    none")
 }
 
 func TestAckBucketIsRefusedWithoutABucket(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
 	c.wantFailure(c.pipe("1\n", "append", "s", "--ack", "bucket"), exitUsage, "needs a bucket")
-	c.fails(exitUsage, []string{"--follow has none"}, "append", "s", "log", "--ack", "bucket", "--follow")
+	c.fails(exitUsage, []string{"--follow never reaches"}, "append", "s", "log", "--ack", "bucket", "--follow")
 	c.serve()
 	c.wantFailure(c.pipe("1\n", "append", "s", "--ack", "bucket"), exitUsage, "needs a bucket")
 	c.fails(exitNotFound, []string{"no stream"}, "cat", "s")

@@ -20,30 +20,16 @@ import (
 func (a *app) infoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "info [STREAM]",
-		Short: "Show one stream: its records, bytes and files; or the store and its pending work",
-		Long: `Show one stream: which records there are, when the first and the last one were accepted,
-how fast they came, and where they are: in journal files (hot), in packs on the disk
-(warm), or in packs that are only in the bucket (cold). Records can be in a journal file
-and in a pack, because a file that was cut stays until its room is needed. info takes no
-lock and shows the state at the moment it starts.
+		Short: "Show details of a stream, or of the store and its pending work",
+		Long: `Show a stream's range of records, times, average rate, retention limits and size in each tier:
+journal files (hot), packs on the disk (warm) and packs only in the bucket (cold). A record can
+be in both a journal file and a pack. info takes no lock and does not read packs from the bucket,
+so the time of a cold record is unknown. Rates cover the whole history, including trimmed
+records, whose size is estimated. A running program may use other limits than those shown.
 
-On a terminal, info first draws that: the stream from its oldest record to its newest, or
-how much of the store is in which tier. NO_COLOR=1 leaves out the colours.
-
-The bucket is not asked, so if the first record is only there, its time is not known. The
-rates are averages over the life of the stream, from its creation to its last record,
-including trimmed records; their size is estimated from the records still on the disk, in
-journal files if there are any. Records that a running program has accepted but not made
-durable yet are known only to that program.
-
-The limits are those that retention show prints: the stream's own, or those of the
-settings. A program that uses the store may have other settings.
-
-With --json, the report has what ls prints about the stream, the files and packs as
-segments prints them, and the limits as retention show prints them. The times are absent
-if there is no record, or replaced by times_problem if they cannot be read. The rates are
-absent if there is only one record, or less than a second between the first and the last.
-lag_records is absent if a program has the store open:
+With --json, the fields are as in aof ls, aof segments and aof retention show. Times are absent
+if there are no records, and times_problem replaces those that cannot be read. Rates need at least
+one second of records. lag_records is absent while a program has the store open:
   {"dir":"d","snapshot":false,"name":"s","id":1,"created":"TIME","records":2,
    "first":1,"durable":2,"next":3,"bytes":96,"files":1,
    "warm_bytes":96,"cold_bytes":0,"packs":1,"newest":"TIME",
@@ -52,9 +38,6 @@ lag_records is absent if a program has the store open:
    "bytes_per_second":24,"lag_records":0,
    "limits":{"own":true,"max_age_seconds":604800,"max_bytes":0,"max_records":0},
    "in_files":[...],"in_packs":[...],"pinned_by":[...]}
-
-"pins" (pinned_by) names the streams that keep the oldest sealed file without a pack from
-being removed. If the store is full, trim these streams first.
 ` + infoStoreHelp + infoSendingHelp,
 		Example: "  aof info orders\n  aof info orders --json\n  aof info --json | jq .queues.upload",
 		Args:    arguments(0, 1, "[STREAM]"),
@@ -140,7 +123,7 @@ func (a *app) info(ctx context.Context, v *aof.View, name string) error {
 		rows = append(rows, "limits\t"+report.Limits.text())
 		rows = append(rows, "metadata\t"+metadataText(info.Metadata))
 		if slices.Contains(report.Pinned, name) {
-			rows = append(rows, "pins\tthe oldest sealed file that lies in no pack")
+			rows = append(rows, "pins\tthe oldest sealed file that is not in a pack")
 		}
 		rows = append(rows, missingRows(info.Missing)...)
 		if info.Bounds.First > 1 {
@@ -158,7 +141,7 @@ func missingRows(records uint64) []string {
 	if records == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("missing\t%s: `aof mend` lists them", plural(records, "record"))}
+	return []string{fmt.Sprintf("missing\t%s: `aof repair` lists them", plural(records, "record"))}
 }
 
 // measurePace reads the first and the last record for their times. Damage there
@@ -189,7 +172,7 @@ func measurePace(ctx context.Context, v *aof.View, info aof.StreamInfo, inBucket
 	}
 	switch {
 	case errors.Is(err, aof.ErrNotLocal):
-		p.Problem = "records that are in the bucket only are not read"
+		p.Problem = "records that are only in the bucket are not read"
 	case err != nil:
 		p.Problem = plain(err)
 	}
@@ -255,7 +238,7 @@ func (p *paceReport) rows(a *app) (rows []string) {
 		rows = append(rows, fmt.Sprintf("rate\t%s records/s, %s/s on average since it was created", rateText(*p.RecordRate), sizeText(int64(*p.ByteRate))))
 	}
 	if p.Lag == nil {
-		return append(rows, "lag\tknown only to the program that uses the store: what it accepted and has not synced")
+		return append(rows, "lag\tunknown: only the running program knows what it has accepted but not synced")
 	}
 	return append(rows, "lag\tnone: no program uses the store")
 }
@@ -298,7 +281,7 @@ func warmText(info aof.StreamInfo, packs []packReport) string {
 			only++
 		}
 	}
-	return fmt.Sprintf("%s before compression (%s) in %s, %d of them the only place; the oldest is %s",
+	return fmt.Sprintf("%s before compression (%s) in %s, %d of them without a journal file; the oldest is %s",
 		sizeText(info.WarmBytes-info.ColdBytes), seqRange(first, last), plural(len(packs), "pack"), only, packs[0].Path)
 }
 

@@ -13,19 +13,17 @@ import (
 
 const infoSendingHelp = `
 
-"sends to" is a server to which aof send or a program sends the store, and how far that has
-come. Retention keeps the records that are not safe there. "gap" names records that the
-server lacks for good, and "parted" a stream of which the server has another history.
-"stopped" says why the server does not take a stream, although it answers.
-With --json, sends is absent if the store or the stream is not sent; more counts the gaps
-and partings beyond the first 20:
+For store-and-forward (aof send), "sends to" shows each destination and its progress. "gap" marks
+records that the server will never receive, "diverged" a stream with a different history there,
+and "stopped" a stream that it rejects. With --json, sends is absent if nothing is sent, parted
+lists the diverged streams, and more counts the entries beyond the first 20:
   {"sends":[{"server":"https://centre","names":["sales"],"since":"TIME","reached":"TIME",
    "failure":"why","stopped":"why","stopped_since":"TIME","unsent_records":3,"kept_records":5,
    "gaps":[{"stream":"s","first":1,"last":9}],
    "parted":[{"stream":"s","after":20,"into":"s@1a2b3c4d"}],"more":1}]}
 
-"sender" is a store that sends to this one. With --json, seqs are those of the sender, and
-stream is "" once it is deleted. seen is the same as last; the page knows more:
+"sender" is a store that sends to this one. With --json, sequence numbers are the sender's,
+stream is "" after its deletion, and seen equals last:
   {"senders":[{"store":"HEX","name":"till-7","caller":"token","records":2,"bytes":90,
    "newest":"TIME","last":"TIME","seen":"TIME","behind":false,"gap_count":1,"parted_count":1,
    "gaps":[{"stream":"s","first":1,"last":9,"time":"TIME"}],
@@ -40,16 +38,16 @@ func sendsOf(v *aof.View, stream string) ([]wire.Sends, error) {
 // sendsRows are the lines of info about the servers that a store sends to.
 func sendsRows(c *clock, all []wire.Sends) (rows []string) {
 	for _, to := range all {
-		far := "all is sent"
+		far := "everything is sent"
 		switch {
 		case to.Unsent > 0:
 			far = isAre(to.Unsent, "record") + " not sent yet"
 		case to.Kept > 0:
 			far += ", and its bucket still lacks " + plural(to.Kept, "record")
 		}
-		answered := "it has never answered"
+		answered := "it has never responded"
 		if !to.Reached.IsZero() {
-			answered = "it last answered at " + c.wholeTime(to.Reached)
+			answered = "it last responded at " + c.wholeTime(to.Reached)
 		}
 		rows = append(rows, fmt.Sprintf("sends to\t%s: %s; %s", quoteName(to.Server), far, answered))
 		if to.Names != nil {
@@ -66,22 +64,23 @@ func sendsRows(c *clock, all []wire.Sends) (rows []string) {
 			rows = append(rows, "  gap\t"+gapText(gap))
 		}
 		for _, p := range to.Parted {
-			rows = append(rows, "  parted\t"+partingText(p))
+			rows = append(rows, "  diverged\t"+partingText(p))
 		}
 		if to.More > 0 {
-			rows = append(rows, fmt.Sprintf("  more\t%d gaps and partings: `aof info STREAM` has those of one stream", to.More))
+			rows = append(rows,
+				fmt.Sprintf("  more\t%d gaps and divergences: `aof info STREAM` shows those of one stream", to.More))
 		}
 	}
 	return rows
 }
 
 func gapText(g wire.SendsGap) string {
-	return fmt.Sprintf("the server lacks %s of %s, and this store cannot give them any more",
+	return fmt.Sprintf("the server lacks %s of %s, which this store can no longer provide",
 		seqRange(g.First, g.Last), quoteName(g.Stream))
 }
 
 func partingText(p wire.SendsParting) string {
-	return fmt.Sprintf("the server has another history of %s, so the records after seq %d go into %s there",
+	return fmt.Sprintf("the server has a different history of %s, so the records after seq %d go into %s there",
 		quoteName(p.Stream), p.After, quoteName(p.Into))
 }
 
@@ -111,18 +110,19 @@ func (r *sendersReport) rows(c *clock) (rows []string) {
 		return quoteName(name)
 	}
 	for _, s := range r.Senders {
-		row := fmt.Sprintf("sender\t%s: %s, %s; the last came at %s", quoteName(cmp.Or(s.Name, s.Caller, s.Store)),
+		row := fmt.Sprintf("sender\t%s: %s, %s; the last arrived at %s", quoteName(cmp.Or(s.Name, s.Caller, s.Store)),
 			plural(s.Records, "record"), sizeText(int64(s.Bytes)), c.wholeTime(s.Last))
 		if s.Behind {
-			row += ", and it had more"
+			row += ", with more to send"
 		}
 		rows = append(rows, row)
 		for _, g := range s.Gaps {
-			rows = append(rows, fmt.Sprintf("  gap\t%s lacks %s of this sender, which cannot give them any more",
+			rows = append(rows, fmt.Sprintf("  gap\t%s lacks %s, which this sender can no longer provide",
 				stream(g.Stream), seqRange(g.First, g.Last)))
 		}
 		for _, p := range s.Parted {
-			rows = append(rows, fmt.Sprintf("  parted\tits second history after seq %d goes into %s", p.After, stream(p.Stream)))
+			rows = append(rows,
+				fmt.Sprintf("  diverged\tits second history after seq %d goes into %s", p.After, stream(p.Stream)))
 		}
 	}
 	return rows

@@ -18,32 +18,21 @@ import (
 )
 
 const infoStoreHelp = `
-Without STREAM, info shows the store: how much is in each tier, and what is waiting:
-complete journal files to be sealed, sealed ones to be cut into packs, packs to be
-uploaded, and objects of removed packs to be erased. For the next file or pack in line it
-shows how long ago its newest record was accepted. What is waiting to be merged or
-hydrated, and how long work took, is known only to the program that uses the store.
+Without STREAM, info shows the size of each tier and the pending work. If a server is running,
+the first lines show its upload lag and its role in a pair.
+  to seal    complete journal files
+  to pack    sealed files to be compressed into packs (cut in JSON)
+  to upload  packs that are not in the bucket yet
+  to erase   objects that are no longer needed
+  to clear   packs with deleted or trimmed records, which are rewritten after deleted_age
+  backlog    records that are not uploaded yet. Without a running server, this includes those
+             in the journal tail. To check the bucket itself, use aof verify --objects
+  space      shown if there is no space for another journal file, so that appends will fail
+  pins hot   up to eight streams that keep the oldest sealed file on the disk; trim these first
+  pins warm  the same for the oldest pack
 
-"only here" (with a bucket) are the records that the bucket does not have. Unless a program
-serves the store, all records count that are in no uploaded pack, also those in the tail.
-info does not ask the bucket whether it still has the others: aof verify --objects does.
-It only says if the directory of a bucket is not there, with --json as bucket_gone.
-If a program serves the store, the first line is its word on how far the bucket is behind,
-and in a pair on which machine can take over.
-
-"to clear" are packs that still hold deleted or trimmed records next to others. When
-deleted_age is over they are rewritten without them, one after the other; packs that are
-only in the bucket are fetched for that.
-
-"room" is shown if there is none for another journal file: appends are refused as soon as
-the open one is used up. A program that uses the store may have another budget.
-
-If there is no room, "pins hot" names up to eight streams with records in the oldest sealed
-file that is in no pack, and "pins warm" those with records in the oldest pack on the disk.
-Trim these streams first.
-
-With --json, oldest_seconds is absent if it is not known, only_here_records without a
-bucket, missing if no record is, and full, which says why there is no room, if there is some:
+With --json, only_here_records is the upload backlog, full is the reason for a lack of space,
+and bucket_gone is a bucket directory that is missing. Fields that do not apply are absent:
   {"dir":"d","snapshot":false,"streams":2,"hot_bytes":67108864,"files":1,
    "warm_bytes":9000,"warm_packs":1,"cold_bytes":0,"cold_packs":0,
    "only_here_records":12,"queues":{"seal":{"waiting":0},"cut":{"waiting":1,"oldest_seconds":12.5},
@@ -91,7 +80,8 @@ func (r *clearReport) text(a *app) string {
 	if r.Packs == 0 {
 		return "none"
 	}
-	return fmt.Sprintf("%s, %s; what is dead in them was given up from %s on", plural(r.Packs, "pack"), sizeText(r.Bytes), a.clock.wholeTime(*r.Since))
+	return fmt.Sprintf("%s, %s; the oldest deletion in them is from %s", plural(r.Packs, "pack"), sizeText(r.Bytes),
+		a.clock.wholeTime(*r.Since))
 }
 
 // tiersReport is how many packs lie where, and their bytes.
@@ -154,13 +144,13 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 			fmt.Sprintf("warm\t%s in %s on the disk", sizeText(r.Warm), plural(r.WarmPacks, "pack")),
 			fmt.Sprintf("cold\t%s in %s in the bucket only", sizeText(r.Cold), plural(r.ColdPacks, "pack")),
 			"to seal\t" + queueText(r.Queues.Seal, "file"),
-			"to cut\t" + queueText(r.Queues.Cut, "file"),
+			"to pack\t" + queueText(r.Queues.Cut, "file"),
 			"to upload\t" + queueText(r.Queues.Upload, "pack"),
 			"to erase\t" + queueText(r.Queues.Erase, "object"),
 			"to clear\t" + r.clearReport.text(a),
 		}
 		if r.Full != "" {
-			rows = append(rows, "room\tnone, and appends are refused once the open file is used up: "+r.Full)
+			rows = append(rows, "space\tnone, so appends will fail once the open file is full: "+r.Full)
 			if len(r.Pinned) > 0 {
 				rows = append(rows, "pins hot\t"+quoteNames(r.Pinned))
 			}
@@ -169,7 +159,7 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 			}
 		}
 		if r.OnlyHere != nil {
-			rows = append(rows, "only here\t"+r.onlyHereText(v.Recovery()))
+			rows = append(rows, "backlog\t"+r.onlyHereText(v.Recovery()))
 		}
 		if a.bucket != "" || follows(a) {
 			rows = knownToBucket(rows)
@@ -232,13 +222,14 @@ func (r *storeReport) onlyHereText(found aof.Recovery) string {
 	records := *r.OnlyHere
 	switch {
 	case r.Gone != "":
-		return "not known: the bucket is not there. Mount " + r.Gone + ", or give it its name back"
+		return "unknown: the bucket's directory is missing. Mount " + r.Gone + ", or restore its name"
 	case records == 0:
-		return "none: every record was put into the bucket; `aof verify --objects` asks whether it is still there"
+		return "none: every record was uploaded; `aof verify --objects` checks that the objects still exist"
 	case lostThread(found):
-		return plural(records, "record") + " would be lost with the disk; nothing is uploaded any more, and `aof backup` saves them"
+		return plural(records,
+			"record") + " would be lost with the disk; uploads have stopped, so save them with `aof backup`"
 	}
-	return plural(records, "record") + " would be lost with the disk; `aof upload` puts them into the bucket"
+	return plural(records, "record") + " would be lost with the disk; `aof upload` uploads them"
 }
 
 // goneDirectory is the directory that the URL of a bucket names, if it is not there.

@@ -24,7 +24,8 @@ func TestInfoOfTheStoreTellsWhatWaits(t *testing.T) {
 	if q := got.Queues.Cut; got.Streams != 1 || got.Files == 0 || got.Hot == 0 || q.Waiting != 1 || q.Oldest < 49*3600 || q.Oldest > 51*3600 {
 		t.Errorf("%+v", got)
 	}
-	c.wantText(c.ok("info"), "streams    1\n", "\nto cut     1 file; the newest record in the next one is 2d", "\nto upload  none\n")
+	c.wantText(c.ok("info"), "streams    1\n", "\nto pack    1 file; the newest record in the next one is 2d",
+		"\nto upload  none\n")
 	if got := decode[storeReport](t, c.ok("info", "--config", c.file("hot.toml", "hot_only = true"), "--json")).Queues.Cut; got.Waiting != 0 {
 		t.Errorf("what is not cut any more waits: %+v", got)
 	}
@@ -51,7 +52,7 @@ func TestInfoOfTheStoreNamesWhoHoldsOnToRoom(t *testing.T) {
 	if full := decode[storeReport](t, c.ok("info", "--json", "--config", hot)).Full; !strings.Contains(full, "do not fit into the budget of 8.0 MiB") || got.Full != "" {
 		t.Errorf("with the budget it is full because %q, and without because %q", full, got.Full)
 	}
-	c.wantText(c.ok("info", "--config", hot), "\nroom       none, and appends are refused once the open file is used up: ")
+	c.wantText(c.ok("info", "--config", hot), "\nspace      none, so appends will fail once the open file is full: ")
 
 	cut, _ := frozen(t)
 	if got := decode[storeReport](t, cut.ok("info", "--json")).PinWarm; len(got) == 0 {
@@ -113,13 +114,13 @@ func TestInfoTellsWhatTheBucketDoesNotHave(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(c.dir, settings.FileName), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c.wantText(c.ok("info"), "\nto upload  none\n", "\nonly here  10 records would be lost with the disk; `aof upload`")
+	c.wantText(c.ok("info"), "\nto upload  none\n", "\nbacklog    10 records would be lost with the disk; `aof upload`")
 	c.ok("upload")
-	c.wantText(c.ok("info"), "\nonly here  none: every record was put into the bucket; `aof verify --objects` asks")
+	c.wantText(c.ok("info"), "\nbacklog    none: every record was uploaded; `aof verify --objects` checks")
 	if err := os.Rename(bucket, bucket+".away"); err != nil {
 		t.Fatal(err)
 	}
-	c.wantText(c.ok("info"), "\nonly here  not known: the bucket is not there. Mount "+bucket)
+	c.wantText(c.ok("info"), "\nbacklog    unknown: the bucket's directory is missing. Mount "+bucket)
 	if err := os.Rename(bucket+".away", bucket); err != nil {
 		t.Fatal(err)
 	}
@@ -141,5 +142,5 @@ func TestInfoOfTheStoreTellsWhatIsStillToBeCleared(t *testing.T) {
 	if got.clearReport.Packs == 0 || got.clearReport.Bytes == 0 || got.Since == nil || time.Since(*got.Since) > time.Hour {
 		t.Errorf("%+v", got.clearReport)
 	}
-	c.wantText(c.ok("info"), "\nto clear   ", "was given up from 20")
+	c.wantText(c.ok("info"), "\nto clear   ", "the oldest deletion in them is from 20")
 }

@@ -95,7 +95,8 @@ func TestInfoBesideARunningProgramClaimsNoLag(t *testing.T) {
 	if got := decode[infoReport](t, c.run("info", "orders", "--json").stdout); got.Lag != nil || got.LastTime == nil {
 		t.Errorf("got %+v", got.paceReport)
 	}
-	if got := c.run("info", "orders").stdout; !strings.Contains(got, "\nlag       known only to the program that uses the store") {
+	if got := c.run("info", "orders").stdout; !strings.Contains(got,
+		"\nlag       unknown: only the running program knows") {
 		t.Errorf("got:\n%s", got)
 	}
 }

@@ -166,7 +166,8 @@ func TestADirectoryOfOtherThingsIsNoStore(t *testing.T) {
 	for _, args := range [][]string{{"ls"}, {"verify"}, {"cat", "s", "--read-only"}, {"cat", "s"}, {"seal"}, {"trim", "s", "--before", "1"}, {"rm", "s"}} {
 		c.fails(exitNotFound, []string{"there is no store in " + c.dir, "--dir or AOF_DIR"}, args...)
 	}
-	c.fails(exitUsage, []string{c.dir, "letter.txt", "no store", "One that does not exist is made"}, "append", "s")
+	c.fails(exitUsage, []string{c.dir, "letter.txt", "no store", "A directory that does not exist is created"}, "append",
+		"s")
 	if entries, err := os.ReadDir(c.dir); err != nil || len(entries) != 1 {
 		t.Errorf("the directory holds %v, %v", entries, err)
 	}
@@ -186,10 +187,12 @@ func TestANewStoreIsNoSurprise(t *testing.T) {
 	if r := run("", "token", "create", "one", "--allow", "all"); r.code != exitDone || !strings.Contains(r.stderr, "there is no store in "+filepath.Join(here, "aof-data")+" yet") {
 		t.Errorf("a token: %+v", r)
 	}
-	if r := run("", "append", "orders"); r.code != exitDone || !strings.Contains(r.stderr, "note: made a new store in "+filepath.Join(here, "aof-data")+".") {
+	if r := run("", "append", "orders"); r.code != exitDone || !strings.Contains(r.stderr,
+		"note: created a new store in "+filepath.Join(here, "aof-data")+".") {
 		t.Errorf("at first: %+v", r)
 	}
-	if r := run("other", "append", "orders", "--dir", "typo"); r.code != exitDone || r.stderr != "aof: note: made a new store in "+filepath.Join(here, "typo")+"\n" {
+	if r := run("other", "append", "orders", "--dir",
+		"typo"); r.code != exitDone || r.stderr != "aof: note: created a new store in "+filepath.Join(here, "typo")+"\n" {
 		t.Errorf("with --dir: %+v", r)
 	}
 	for name, r := range map[string]result{

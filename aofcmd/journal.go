@@ -18,25 +18,19 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-const journalLong = `Look at the store's decisions: which streams there are, which files were sealed, cut and
-removed, what is in the bucket. Decisions are numbered, and the journal holds them between
-the records. This verb takes no lock, changes nothing, and works while a program has the store
-open.
+const journalLong = `Inspect the store's metadata changes, such as created streams, sealed files and uploaded packs.
+They are numbered and stored in the journal between the records; JSON calls them decisions. This
+command takes no lock and changes nothing.
 
-dump prints a line for each decision that is still in a hot file: its number, place, time
-and kind, and all its fields. --from and --to select by number. With --json each line is
-one object:
+dump prints the number, location, time, kind and fields of each change that is still in a journal
+file. With --json, each line is one object:
   {"decision":4,"file":"journal/0000000000000001.aof","offset":5120,
    "time":"2006-01-02T15:04:05Z","kind":"trimmed",
    "fields":{"ordinal":1,"first":100,"time_ms":1136214245000}}
 
-check tests whether the decisions are consistent. Applied to the oldest snapshot, they
-must give the newest one, byte for byte, and exactly what the store works with. Each
-sealed file must match the decision that sealed it, each hot file must begin where the
-previous one ends, and journal/current must name files that exist. check prints what it
-found, and exits with 1 if something is wrong. It reads no records: aof verify does that
-and checks every checksum, but it does not test the decisions against each other. With
---json:
+check replays the changes from the oldest snapshot, and compares the result with the newest
+snapshot, the current state and the journal files. It exits with 1 if they are inconsistent. It
+does not read records; use aof verify for that. With --json:
   {"dir":"d","snapshot":false,"ok":true,"snapshots":[{"path":"snapshot/0000000000000004-0001",
    "decision":4,"bytes":200}],"first":1,"last":9,"decisions":9,"folded":0,"behind":5,
    "sealed":2,"runs":3,"files":[1,2,3],"links":2,"named":[3,4],"clean":true,"epoch":1,
@@ -46,28 +40,28 @@ func (a *app) journalCommand() *cobra.Command {
 	from, to := number{least: 1}, number{least: 1}
 	cmd := &cobra.Command{
 		Use:     "journal dump|check",
-		Short:   "Show the store's decisions, or check that they are consistent",
+		Short:   "Show or check the store's metadata changes",
 		Long:    journalLong,
 		Example: "  aof journal dump\n  aof journal dump --json --from 100 | jq 'select(.kind == \"sealed\")'\n  aof journal check",
 		Args:    arguments(1, 1, "dump|check"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case from.set && to.set && to.value < from.value:
-				return usagef("give a --to of at least --from", "--to %d is before --from %d", to.value, from.value)
+				return usagef("use a --to of at least --from", "--to %d is before --from %d", to.value, from.value)
 			case args[0] == "check" && (from.set || to.set):
-				return usagef("leave them out: all decisions are checked", "check knows no --from and no --to")
+				return usagef("omit them: check covers all metadata changes", "check does not accept --from or --to")
 			case args[0] == "check":
 				a.checks = true
 				return a.withView(cmd.Context(), func(v *aof.View) error { return a.journalCheck(cmd.Context(), v) })
 			case args[0] == "dump":
 				return a.withView(cmd.Context(), func(v *aof.View) error { return a.journalDump(cmd.Context(), v, from, to) })
 			}
-			return usagef(human.Suggest("aof journal %s", args[0], journalWords, "`aof journal --help` shows what there is"),
-				"aof journal knows no %s, only dump and check", quoteName(args[0]))
+			return usagef(human.Suggest("aof journal %s", args[0], journalWords, "see `aof journal --help`"),
+				"aof journal has no action %s, only dump and check", quoteName(args[0]))
 		},
 	}
-	cmd.Flags().Var(&from, "from", "dump: start at this decision")
-	cmd.Flags().Var(&to, "to", "dump: end after this decision")
+	cmd.Flags().Var(&from, "from", "dump: start at this change number")
+	cmd.Flags().Var(&to, "to", "dump: end after this change number")
 	return a.jsonFlag(cmd)
 }
 
@@ -166,8 +160,9 @@ func (a *app) journalDump(ctx context.Context, v *aof.View, from, to number) err
 		a.note("damage: %s", damageText(wire.Damage(d)))
 	}
 	return &failure{
-		code: exitDamage, err: aof.ErrCorrupt, what: plural(len(damage), "decision does not verify", "decisions do not verify") + ", and all others were printed",
-		do: "`aof journal check` says what follows from that, `aof verify` what else is damaged",
+		code: exitDamage, err: aof.ErrCorrupt, what: plural(len(damage), "metadata change is damaged",
+			"metadata changes are damaged") + ", and all others were printed",
+		do: "`aof journal check` shows the consequences, and `aof verify` any other damage",
 	}
 }
 
@@ -215,7 +210,7 @@ func (a *app) journalCheck(ctx context.Context, v *aof.View) error {
 		r.Problems = append(r.Problems, damageText(wire.Damage(d)))
 	}
 	if recovery.ReadOnly != nil {
-		r.Problems = append(r.Problems, "the store takes no appends: "+withoutReadOnly(recovery.ReadOnly))
+		r.Problems = append(r.Problems, "the store is read-only: "+withoutReadOnly(recovery.ReadOnly))
 	}
 	r.OK = len(r.Problems) == 0
 	unwritten := a.report(r, r.text)
@@ -223,8 +218,10 @@ func (a *app) journalCheck(ctx context.Context, v *aof.View) error {
 		return unwritten
 	}
 	return errors.Join(&failure{
-		code: exitDamage, err: aof.ErrCorrupt, what: plural(len(r.Problems), "thing does", "things do") + " not add up",
-		do: "restore the store from a backup, or from its bucket with `aof restore`. `aof verify` shows which records are harmed",
+		code: exitDamage, err: aof.ErrCorrupt,
+		what: plural(len(r.Problems), "inconsistency was", "inconsistencies were") + " found",
+		do: "restore the store from a backup, or from its bucket with `aof restore`. " +
+			"`aof verify` shows which records are damaged",
 	}, unwritten)
 }
 
@@ -241,22 +238,22 @@ func (r journalReport) text(w io.Writer) {
 		fmt.Fprintf(w, "problem: %s\n", p)
 	}
 	for _, s := range r.Snapshots {
-		fmt.Fprintf(w, "snapshot   %s, up to decision %d, %s\n", s.Path, s.Decision, sizeText(s.Bytes))
+		fmt.Fprintf(w, "snapshot   %s, up to change %d, %s\n", s.Path, s.Decision, sizeText(s.Bytes))
 	}
 	if len(r.Snapshots) == 0 {
 		fmt.Fprintln(w, "snapshot   none")
 	}
 	if r.Decisions == 0 {
-		fmt.Fprintln(w, "decisions  none in hot files")
+		fmt.Fprintln(w, "changes    none in journal files")
 	} else {
-		fmt.Fprintf(w, "decisions  %d in hot files, %d to %d\n", r.Decisions, r.First, r.Last)
+		fmt.Fprintf(w, "changes    %d in journal files, %d to %d\n", r.Decisions, r.First, r.Last)
 	}
-	fmt.Fprintf(w, "folded     %s\n", r.foldText())
-	fmt.Fprintf(w, "sealed     %s what was decided, with %s\n", isAre(uint64(r.Sealed), "file"), plural(r.Runs, "run"))
+	fmt.Fprintf(w, "replayed   %s\n", r.foldText())
+	fmt.Fprintf(w, "sealed     %s as recorded, with %s\n", isAre(uint64(r.Sealed), "file"), plural(r.Runs, "run"))
 	fmt.Fprintf(w, "chain      %s with data, of which %d begin where the one before ends\n", plural(len(r.Files), "file"), r.Links)
-	end := "it does not say that the last life has ended"
+	end := "the last run has not recorded a clean shutdown"
 	if r.Clean {
-		end = "the last life ended with Close"
+		end = "the last run shut down cleanly"
 	}
 	fmt.Fprintf(w, "current    names %s; epoch %d; %s\n", plural(len(r.Named), "file"), r.Epoch, end)
 	if r.OK {
@@ -268,9 +265,10 @@ func (r journalReport) text(w io.Writer) {
 func (r journalReport) foldText() string {
 	switch {
 	case !r.OK:
-		return fmt.Sprintf("%d between the oldest snapshot and the newest, %d behind", r.Folded, r.Behind)
+		return fmt.Sprintf("%d between the oldest snapshot and the newest, %d after it", r.Folded, r.Behind)
 	case len(r.Snapshots) < 2:
-		return plural(r.Behind, "decision") + ", which give what the store works with"
+		return plural(r.Behind, "change") + ", resulting in the current state"
 	}
-	return fmt.Sprintf("%s onto the oldest snapshot, which gives the newest, byte for byte; %d more, which give what the store works with", plural(r.Folded, "decision"), r.Behind)
+	return fmt.Sprintf("%s onto the oldest snapshot, resulting in the newest, byte for byte; %d more, "+
+		"resulting in the current state", plural(r.Folded, "change"), r.Behind)
 }

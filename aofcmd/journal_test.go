@@ -125,9 +125,11 @@ func TestJournalCheckSaysWhatItFound(t *testing.T) {
 	c := layered(t)
 	text := c.ok("journal", "check")
 	for _, says := range []string{
-		"snapshot   snapshot/", ", up to decision ", "\ndecisions  ", " onto the oldest snapshot, which gives the newest, byte for byte; ",
-		"\nsealed     1 file is what was decided, with 2 runs\n", "\nchain      2 files with data, of which 1 begin where the one before ends\n",
-		"\ncurrent    names ", "the last life ended with Close\n", "\neverything is consistent\n",
+		"snapshot   snapshot/", ", up to change ", "\nchanges    ",
+		" onto the oldest snapshot, resulting in the newest, byte for byte; ",
+		"\nsealed     1 file is as recorded, with 2 runs\n",
+		"\nchain      2 files with data, of which 1 begin where the one before ends\n",
+		"\ncurrent    names ", "the last run shut down cleanly\n", "\neverything is consistent\n",
 	} {
 		if !strings.Contains(text, says) {
 			t.Errorf("no %q in:\n%s", says, text)
@@ -152,7 +154,8 @@ func TestJournalCheckFindsWhatDoesNotAddUp(t *testing.T) {
 		at         int
 		says       []string
 	}{
-		{"a decision", open.path, control[0].off + frameHeaderBytes + recordHeaderBytes + 1, []string{"does not verify", "does not add up|do not add up"}},
+		{"a decision", open.path, control[0].off + frameHeaderBytes + recordHeaderBytes +
+			1, []string{"does not verify", "inconsistency was found|inconsistencies were found"}},
 		{"a roll frame", open.path, open.ofKind(4)[0].off + 30, []string{open.path}},
 		{"a footer", sealed.path, sealed.size - 40, []string{sealed.path, "footer"}},
 		{"the newest snapshot", c.names("snapshot")[1], 80, []string{c.names("snapshot")[1] + " does not verify"}},
@@ -162,7 +165,7 @@ func TestJournalCheckFindsWhatDoesNotAddUp(t *testing.T) {
 			c.flip(harm.path, harm.at)
 			defer c.flip(harm.path, harm.at)
 			r := c.run("journal", "check")
-			c.wantFailure(r, exitDamage, "not add up", "aof verify")
+			c.wantFailure(r, exitDamage, "inconsistenc", "aof verify")
 			for _, says := range harm.says {
 				found := false
 				for s := range strings.SplitSeq(says, "|") {
@@ -180,7 +183,8 @@ func TestJournalCheckFindsWhatDoesNotAddUp(t *testing.T) {
 	}
 	c.flip(open.path, control[0].off+frameHeaderBytes+recordHeaderBytes+1)
 	r := c.run("journal", "dump")
-	c.wantFailure(r, exitDamage, "aof: note: damage: "+open.path, "1 decision does not verify, and all others were printed")
+	c.wantFailure(r, exitDamage, "aof: note: damage: "+open.path,
+		"1 metadata change is damaged, and all others were printed")
 	if r.stdout == "" {
 		t.Error("no other decision was printed")
 	}
@@ -189,9 +193,9 @@ func TestJournalCheckFindsWhatDoesNotAddUp(t *testing.T) {
 func TestJournalRefusesWhatItDoesNotKnow(t *testing.T) {
 	t.Parallel()
 	c := ten(t)
-	c.fails(exitUsage, []string{"aof journal wants dump|check"}, "journal")
-	c.fails(exitUsage, []string{"aof journal knows no dmp", "did you mean aof journal dump?"}, "journal", "dmp")
-	c.fails(exitUsage, []string{"check knows no --from and no --to"}, "journal", "check", "--from", "2")
+	c.fails(exitUsage, []string{"aof journal requires dump|check"}, "journal")
+	c.fails(exitUsage, []string{"aof journal has no action dmp", "did you mean aof journal dump?"}, "journal", "dmp")
+	c.fails(exitUsage, []string{"check does not accept --from or --to"}, "journal", "check", "--from", "2")
 	c.fails(exitUsage, []string{"--to 2 is before --from 3"}, "journal", "dump", "--from", "3", "--to", "2")
 	empty := newCLI(t)
 	empty.fails(exitNotFound, []string{"there is no store in"}, "journal", "check")

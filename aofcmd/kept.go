@@ -15,28 +15,24 @@ import (
 	"github.com/aof2/aof/internal/human"
 )
 
-const keptHelp = `When another machine takes over, the records that only this one had are kept in the
-directory kept/ of its store. aof kept lists them, with the deletions, trims and limits that
-the takeover took back. It takes no lock, and works on a machine that follows.
+const keptHelp = `A failover rolls back the records that the old leader had not uploaded. That machine saves them
+in the kept/ directory of its store until you remove it. aof forget erases a stream there too.
 
-aof kept print prints the records in their order, as aof cat does: those of STREAM, or all.
+aof kept lists these records, and the deletions, trims and limits that were rolled back. It takes
+no lock and works on a follower. aof kept print prints the records of STREAM, or all of them.
 
-aof kept append appends them again, in their order, to the streams of the same names. They get
-new seqs, and keep their event times; a record without one has its original time. The store
-is the one in --dir, or with --server the one that leads now: the kept records are always
-those in --dir on this machine. If the command is interrupted, repeat it: no record is
-appended twice. It needs the rights to read, append and create. A stream that has been
-deleted since is left out. Deletions, trims and limits are not repeated.
+aof kept append appends the records again, in order, to the store in --dir or to the leader given
+by --server. It always reads them from --dir, and needs the read, append and create permissions.
+The records get new sequence numbers, and keep their event time (or else their original time).
+Streams deleted since are skipped, and deletions, trims and limits are not repeated. An
+interrupted command can be repeated without creating duplicates.
 
-A writer whose append had no answer may have sent it again. So if a stream has got records
-with the same bytes since the takeover, aof kept append refuses, until --equal says what to
-do: skip suits records with an id in them, and append those that may be equal by chance.
+A client may already have retried its append. If a stream has received identical records since
+the failover, the command stops until you choose --equal skip (for records with a unique ID) or
+--equal append (for records that can be identical by chance).
 
-Only you delete what is kept: remove its directory. aof forget clears a stream there too.
-
-With --json, the list is one object, and append prints one for each directory. A stream may
-also have unreadable, created, deleted, trimmed_before and limits; a directory may have
-damaged, problem and appended:
+With --json, the list is one object, and append prints one per directory. A stream may also have
+unreadable, created, deleted, trimmed_before and limits; a directory damaged, problem and appended:
   {"kept":[{"dir":"aof-data/kept/20260102T030405Z","since":"2026-01-02T03:04:05Z",
    "to":"logs-2","records":2,"bytes":90112,
    "streams":[{"stream":"s","records":2,"first":8,"last":9}]}]}
@@ -46,7 +42,7 @@ func keptCommand(a *app) *cobra.Command {
 	var equal string
 	cmd := a.jsonFlag(a.changeFlags(&cobra.Command{
 		Use:       "kept [print [STREAM] | append]",
-		Short:     "List, print or append again what a takeover took back",
+		Short:     "List, print or re-append records rolled back by a failover",
 		Long:      keptHelp,
 		Example:   "  aof kept\n  aof kept print orders\n  aof kept append --server https://logs-2:4637",
 		Args:      arguments(0, 2, "[print [STREAM] | append]"),
@@ -61,14 +57,15 @@ func keptCommand(a *app) *cobra.Command {
 				stream = args[1]
 			case len(args) > 1, len(args) == 1 && verb != "print" && verb != "append":
 				return usagef("for example: aof kept, aof kept print [STREAM], aof kept append",
-					"aof kept does not know what %s means", spaced(args))
+					"aof kept: unexpected arguments: %s", spaced(args))
 			}
 			if equal != "" && (verb != "append" || equal != equalSkip && equal != equalAppend) {
-				return usagef("for example: aof kept append --equal skip", "--equal is skip or append, for aof kept append")
+				return usagef("for example: aof kept append --equal skip",
+					"--equal must be skip or append, and works only with aof kept append")
 			}
 			if verb != "append" && a.serverURL != "" {
-				return usagef("run it on the machine that has lost its turn, without --server",
-					"only aof kept append uses a server, because what is kept lies in a directory")
+				return usagef("run it on the former leader, without --server",
+					"only aof kept append uses a server, because rolled-back records are stored locally")
 			}
 			all, err := aof.ListKept(cmd.Context(), a.dir, nil)
 			switch {
@@ -83,7 +80,7 @@ func keptCommand(a *app) *cobra.Command {
 			return a.report(list, list.text)
 		},
 	}))
-	cmd.Flags().StringVar(&equal, "equal", "", "`WHAT` to do with records that their stream has got since: skip or append")
+	cmd.Flags().StringVar(&equal, "equal", "", "the `ACTION` for records that are already in their stream: skip or append")
 	return cmd
 }
 
@@ -109,8 +106,8 @@ func printKept(ctx context.Context, a *app, all []aof.Kept, stream string) error
 		}
 	}
 	if !found && stream != "" {
-		what := fmt.Sprintf("no records of stream %s are kept in %s", quoteName(stream), a.dir)
-		return &failure{code: exitNotFound, what: what, do: "`aof kept` lists what there is", err: aof.ErrNotFound}
+		what := fmt.Sprintf("stream %s has no rolled-back records in %s", quoteName(stream), a.dir)
+		return &failure{code: exitNotFound, what: what, do: "`aof kept` lists the rolled-back records", err: aof.ErrNotFound}
 	}
 	return nil
 }
@@ -171,10 +168,10 @@ func listOfKept(dir string, all []aof.Kept) keptList {
 
 func (l keptList) text(w io.Writer) {
 	if len(l.Kept) == 0 {
-		fmt.Fprintln(w, "nothing is kept: no takeover has taken anything back from this directory")
+		fmt.Fprintln(w, "no failover has rolled back anything in this directory")
 	}
 	for _, k := range l.Kept {
-		fmt.Fprintf(w, "%s: %s, %s, since %s; %s had taken over\n", k.Dir, plural(k.Records, "record"),
+		fmt.Fprintf(w, "%s: %s, %s, rolled back at %s by a failover to %s\n", k.Dir, plural(k.Records, "record"),
 			sizeText(k.Bytes), k.Since.Format(time.RFC3339), human.Visible(cmp.Or(k.To, "another machine")))
 		for _, s := range k.Streams {
 			s.text(w)
@@ -206,15 +203,15 @@ func (s *keptStream) text(w io.Writer) {
 			fmt.Fprintf(w, "  %s: %s\n", name, fmt.Sprintf(format, args...))
 		}
 	}
-	say(s.Deleted, "ITS DELETION WAS TAKEN BACK; repeat `%s` or `%s` on the leader",
+	say(s.Deleted, "ITS DELETION WAS ROLLED BACK; repeat `%s` or `%s` on the leader",
 		commandFor("rm", s.Stream), commandFor("forget", s.Stream))
-	say(s.Created, "its creation was taken back")
+	say(s.Created, "its creation was rolled back")
 	say(s.Records > 0 && s.First == 0, "%s", plural(s.Records, "record"))
 	say(s.Records > 0 && s.First != 0, "%s, formerly %s", plural(s.Records, "record"), seqRange(s.First, s.Last))
 	say(s.Unreadable > 0, "%s could not be read", plural(s.Unreadable, "record"))
-	say(s.TrimmedBefore != 0, "its trim before record %d was taken back", s.TrimmedBefore)
+	say(s.TrimmedBefore != 0, "its trim before record %d was rolled back", s.TrimmedBefore)
 	if l := s.Limits; l != nil {
-		say(l.Own, "its own limits were taken back: %s", l.text())
-		say(!l.Own, "its return to the limits of the settings was taken back")
+		say(l.Own, "its own limits were rolled back: %s", l.text())
+		say(!l.Own, "its reset to the default limits was rolled back")
 	}
 }

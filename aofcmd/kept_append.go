@@ -46,7 +46,8 @@ func readAgain(dir string) (againState, error) {
 		err = json.Unmarshal(b, &state)
 	}
 	if err != nil {
-		return state, fmt.Errorf("read what was appended again before, in %s: %w", filepath.Join(dir, againName), err)
+		return state, fmt.Errorf("read the progress of an earlier aof kept append in %s: %w", filepath.Join(dir, againName),
+			err)
 	}
 	return state, nil
 }
@@ -93,11 +94,11 @@ func openerOfServer(s *remote) againOpener {
 // appendKept appends the records of all kept stores to the store that leads.
 func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error {
 	if len(all) == 0 {
-		a.note("nothing is kept in %s", a.dir)
+		a.note("there are no rolled-back records in %s", a.dir)
 		return nil
 	}
 	if a.writes = true; a.server == nil && !holdsStore(ctx, a.dir) {
-		return usagef("name the machine that leads with --server", "%s holds no store, so this machine does not lead", a.dir)
+		return usagef("specify the leader with --server", "%s holds no store, so this machine is not the leader", a.dir)
 	}
 	run := func(store committer, open againOpener) error {
 		for _, k := range all {
@@ -106,7 +107,7 @@ func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error
 				return err
 			} else if err != nil {
 				far := fmt.Sprintf("%s of %s appended again", plural(g.Appended, "record"), g.Dir)
-				return &stoppedError{far: far, do: "the same command goes on from there, and appends nothing twice", err: err}
+				return &stoppedError{far: far, do: "run the same command again to continue without duplicates", err: err}
 			}
 			if err := a.report(g, g.text); err != nil {
 				return err
@@ -217,7 +218,7 @@ func (g *again) find(ctx context.Context, v *aof.View, state *againState) error 
 		}
 		st, next, err := g.open(ctx, s.Name, create)
 		if errors.Is(err, aof.ErrNotFound) && create == nil {
-			g.note("stream %s has been deleted since, and is left out; create it if you want its %s",
+			g.note("stream %s was skipped because it has since been deleted; create it if you want its %s",
 				quoteName(s.Name), plural(s.Records, "record"))
 			continue
 		} else if err != nil {
@@ -319,7 +320,7 @@ func (t *againTarget) search(ctx context.Context, batch []aof.Entry) (had int, e
 	}
 	for rec, err := range t.Read(ctx, aof.ReaderOptions{From: t.searched, To: t.next - 1}) {
 		if err != nil {
-			return had, fmt.Errorf("look for the records that were appended before: %w", err)
+			return had, fmt.Errorf("find the records that were already appended: %w", err)
 		}
 		t.searched = rec.Seq + 1
 		if wire.Same(&rec, &batch[had]) {
@@ -337,13 +338,13 @@ func (g *again) text(w io.Writer) {
 		fmt.Fprintf(w, ", %d before", g.Before)
 	}
 	if g.Equal > 0 {
-		fmt.Fprintf(w, ", %d skipped as equal", g.Equal)
+		fmt.Fprintf(w, ", %d skipped as identical", g.Equal)
 	}
 	if g.LeftOut > 0 {
 		fmt.Fprintf(w, ", %d left out", g.LeftOut)
 	}
 	if g.Sent > 0 {
-		fmt.Fprintf(w, "\nleft out: %s from `aof send`, which brings them again; only a sender that is lost cannot",
+		fmt.Fprintf(w, "\nleft out: %s from `aof send`, which sends them again unless the sender is lost",
 			plural(g.Sent, "record"))
 	}
 	more := len(g.kept.Damaged) > 0 || g.kept.Problem != ""
@@ -351,7 +352,7 @@ func (g *again) text(w io.Writer) {
 		more = more || s.Deleted || s.TrimmedBefore != 0 || s.Limited
 	}
 	if more {
-		fmt.Fprint(w, "\n`aof kept` lists more that needs a look: damage, or decisions to repeat")
+		fmt.Fprint(w, "\n`aof kept` lists more to check: damage, or metadata changes to repeat")
 	}
-	fmt.Fprintf(w, "\nif you need nothing else of it, %s\n", howToDelete(g.Dir))
+	fmt.Fprintf(w, "\nif you no longer need it, %s\n", howToDelete(g.Dir))
 }

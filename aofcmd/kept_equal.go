@@ -20,7 +20,7 @@ const (
 	equalReach  = 100_000 // records behind the kept ones, among which a repeated append is looked for
 )
 
-var errEqual = errors.New("the stream has equal records")
+var errEqual = errors.New("the stream has identical records")
 
 type fingerprint = [sha256.Size]byte
 
@@ -42,7 +42,7 @@ func (t *againTarget) learn(ctx context.Context, s *aof.KeptStream) error {
 				from = trimmed.First
 				break
 			} else if err != nil {
-				return fmt.Errorf("look for records that their writers have sent again: %w", err)
+				return fmt.Errorf("find records that their writers have sent again: %w", err)
 			}
 			t.got[fingerprintOf(&rec)]++
 		}
@@ -86,8 +86,8 @@ func (g *again) decide(ctx context.Context, v *aof.View, state *againState) erro
 	}
 	return &failure{
 		code: exitUsage, err: errEqual,
-		what: fmt.Sprintf("nothing of %s was appended: since the takeover, the log has got the bytes of %s of it, "+
+		what: fmt.Sprintf("nothing from %s was appended: since the failover, the log has received identical copies of %s, "+
 			"first in stream %s. A writer may have sent them again", g.Dir, plural(equal, "record"), quoteName(stream)),
-		do: "add --equal skip to append only the others, or --equal append if records may be equal by chance",
+		do: "add --equal skip to append only the others, or --equal append if records can be identical by chance",
 	}
 }

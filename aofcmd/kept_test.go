@@ -55,16 +55,17 @@ func TestKeptListsPrintsAndAppendsAgain(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
 	c.okPipe("first\n", "append", "a")
-	c.wantText(c.ok("kept"), "nothing is kept")
+	c.wantText(c.ok("kept"), "no failover has rolled back anything")
 	dir := c.keep("a8", "b1", "a9")
-	c.wantText(c.ok("kept"), "3 records", "logs-2 had taken over", "a: 2 records, formerly seq 8 to 9", "c: ITS DELETION")
+	c.wantText(c.ok("kept"), "3 records", "by a failover to logs-2", "a: 2 records, formerly seq 8 to 9",
+		"c: ITS DELETION")
 	if got := c.ok("kept", "print", "a"); got != "a8\na9\n" {
 		t.Errorf("printed %q", got)
 	}
 	c.wantText(c.ok("kept", "print", "--json"), "1970-01-01T00:00:07", "a8", "b1", "a9")
-	c.fails(exitNotFound, []string{"no records of stream c"}, "kept", "print", "c")
+	c.fails(exitNotFound, []string{"stream c has no rolled-back records"}, "kept", "print", "c")
 	c.fails(exitUsage, []string{"aof kept append"}, "kept", "delete")
-	c.wantText(c.ok("kept", "append"), "3 records appended again", "rm -r "+quoteName(dir), "decisions to repeat")
+	c.wantText(c.ok("kept", "append"), "3 records appended again", "rm -r "+quoteName(dir), "metadata changes to repeat")
 	c.wantText(c.ok("kept", "append"), "0 records appended again, 3 before")
 	if got := c.ok("cat", "a") + c.ok("cat", "b"); got != "first\na8\na9\nb1\n" {
 		t.Errorf("the store has %q", got)
@@ -89,7 +90,8 @@ func TestAFollowerAppendsWhatItKeptAtTheLeader(t *testing.T) {
 	away := leader.serve().away()
 	again := []string{"kept", "append", "--dir", c.dir, "--server", away.server}
 	r := away.run(again...)
-	c.wantText(r.stdout+r.stderr, "1 record appended again, 2 left out", "stream a has been deleted since")
+	c.wantText(r.stdout+r.stderr, "1 record appended again, 2 left out",
+		"stream a was skipped because it has since been deleted")
 	away.okPipe("first\n", "append", "a")
 	c.wantText(away.ok(again...), "2 records appended again, 1 before")
 	if got := away.ok("cat", "a") + away.ok("cat", "b"); got != "first\na8\na9\nb1\n" {

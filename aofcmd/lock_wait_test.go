@@ -208,11 +208,12 @@ func TestWhoWaitedInVainIsToldOfALongerWait(t *testing.T) {
 	t.Parallel()
 	dir, _ := lockedStore(t)
 	c := &cli{t: t, dir: dir}
-	c.fails(exitUnavailable, []string{"wait longer with --lock-wait, stop that program, or look"}, "seal", "--lock-wait", "1ms")
+	c.fails(exitUnavailable, []string{"wait longer with --lock-wait, stop that program, or use a command"}, "seal",
+		"--lock-wait", "1ms")
 	if r := c.fails(exitUnavailable, []string{"stop that program"}, "seal", "--lock-wait", "0"); strings.Contains(r.stderr, "--lock-wait") {
 		t.Errorf("nobody waited: %s", r.stderr)
 	}
-	c.fails(exitUsage, []string{"--lock-wait", "wants a duration"}, "seal", "--lock-wait", "soon")
+	c.fails(exitUsage, []string{"--lock-wait", "must be a duration"}, "seal", "--lock-wait", "soon")
 }
 
 // A program of an older version knows no such flag.

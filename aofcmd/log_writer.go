@@ -79,7 +79,7 @@ func (w *asideWriter) take() (text []byte, last bool) {
 	defer w.mu.Unlock()
 	text, w.held = w.held, nil
 	if len(text) > 0 && w.lost > 0 {
-		text = fmt.Appendf(text, "aof: note: nobody read this for a while, and %d lines that followed here are left out\n", w.lost)
+		text = fmt.Appendf(text, "aof: note: this output was not read for a while, so %d lines were dropped here\n", w.lost)
 		w.lost = 0
 	}
 	return text, w.closed

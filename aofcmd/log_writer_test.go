@@ -41,7 +41,7 @@ func TestNobodyWaitsForAReader(t *testing.T) {
 			t.Fatal(err)
 		}
 		all := <-got
-		if n := strings.Count(all, line); n != 6 || !strings.Contains(all, "and 3 lines that followed here are left out\n") {
+		if n := strings.Count(all, line); n != 6 || !strings.Contains(all, "so 3 lines were dropped here\n") {
 			t.Errorf("%d of 9 lines, and %q", n, strings.ReplaceAll(all, "x", ""))
 		}
 	})

@@ -19,26 +19,21 @@ func (a *app) lsCommand() *cobra.Command {
 	silent := ageFlag{}
 	cmd := &cobra.Command{
 		Use:   "ls [STREAM...]",
-		Short: "List the streams, or those that have gone silent",
-		Long: `List the streams by name, with their records and the bytes they take: in journal files
-(hot), in packs on the disk (warm), and in packs that are only in the bucket (cold). Sizes
-in packs are those before compression. Records that are in a journal file and in a pack
-count in both. The bucket is not asked. ls takes no lock and shows the state at the
-moment it starts. Names select streams, and a name that ends in * those that begin so.
+		Short: "List streams, or find those that have gone silent",
+		Long: `List the streams with their record counts and their uncompressed size in journal files (hot), in
+packs on the disk (warm) and in packs only in the bucket (cold). A record can be both hot and warm.
+A name that ends in * matches a prefix. ls takes no lock and does not contact the bucket.
 
-With --silent AGE, list only streams to which nothing was appended for that long. If there
-are any, the exit code is 1; if there are none, nothing is printed. A stream without any
-record counts from when it was made.
+With --silent AGE, it lists only streams that have had no append (or have been empty) for that
+long, and exits with 1 if there are any. Otherwise it prints nothing.
 
-With --json, durable is the last record that can be read, next is the seq that the next
-record will get, files and packs are how many hold records of the stream, cold_bytes is
-the part of warm_bytes that is only in the bucket, missing is how many records no copy has
-any more, and snapshot is true if a program has the store open:
+With --json, durable is the last readable record, and next is the next sequence number.
+cold_bytes is the part of warm_bytes that is only in the bucket, missing counts records with no
+intact copy, and snapshot is true if a program has the store open:
   {"dir":"d","snapshot":false,"streams":[{"name":"s","id":1,"created":"TIME",
    "records":2,"first":1,"durable":2,"next":3,"bytes":96,"files":1,
    "warm_bytes":96,"cold_bytes":0,"packs":1,"newest":"TIME",
-   "metadata_base64":"absent when there is none",
-   "missing":1}]}`,
+   "metadata_base64":"absent when there is none","missing":1}]}`,
 		Example: "  aof ls\n  aof ls 'web*' db1 --silent 1h\n  aof ls --json | jq -r '.streams[].name'",
 		Args:    arguments(0, -1, "[STREAM...]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -48,12 +43,12 @@ any more, and snapshot is true if a program has the store open:
 				}
 			}
 			if silent.set && silent.value == 0 {
-				return usagef("for example: aof ls --silent 1h", "--silent wants to know for how long")
+				return usagef("for example: aof ls --silent 1h", "--silent requires a duration")
 			}
 			return a.withView(cmd.Context(), func(v *aof.View) error { return a.ls(v, args, silent.value) })
 		},
 	}
-	cmd.Flags().Var(&silent, "silent", "only streams to which nothing was appended for that long, such as 1h")
+	cmd.Flags().Var(&silent, "silent", "only streams with no append for this long, such as 1h")
 	return a.jsonFlag(cmd)
 }
 
@@ -95,7 +90,8 @@ func (a *app) ls(v *aof.View, names []string, silent time.Duration) error {
 		}
 		for _, st := range report.Streams {
 			if st.Missing > 0 {
-				fmt.Fprintf(w, "%s lacks %s that no copy has any more: `aof mend` lists them\n", quoteName(st.Name), plural(st.Missing, "record"))
+				fmt.Fprintf(w, "%s is missing %s with no intact copy: `aof repair` lists them\n", quoteName(st.Name),
+					plural(st.Missing, "record"))
 			}
 		}
 	}); err != nil || silent == 0 || len(rows) == 1 {
@@ -103,7 +99,7 @@ func (a *app) ls(v *aof.View, names []string, silent time.Duration) error {
 	}
 	return &failure{
 		code: exitDamage, what: fmt.Sprintf("nothing was appended to %s for %s or more", plural(len(report.Streams), "stream"), human.AgeLimit(silent)),
-		do: "look whether what appends to them still runs, and reaches the store",
+		do: "check that their writers are running and can reach the store",
 	}
 }
 

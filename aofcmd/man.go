@@ -16,10 +16,9 @@ import (
 func (a *app) manCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "man DIRECTORY",
-		Short: "Write manual pages, one for each verb",
-		Long: `Write manual pages in section 1, one for the program and one for each verb, into a
-directory, which is created if it does not exist. Existing pages are replaced. The pages
-have the same text as --help.
+		Short: "Write the manual pages",
+		Long: `Write section 1 manual pages for aof and each command, with the same text as --help. The
+directory is created if necessary, and existing pages are replaced.
 
 With --json: {"dir":"man/man1","pages":["aof.1","aof-append.1"]}`,
 		Example: `  aof man man/man1; man -l man/man1/aof-cat.1
@@ -39,10 +38,10 @@ type manReport struct {
 
 func (a *app) man(ctx context.Context, root *cobra.Command, dir string) error {
 	if dir == "" {
-		return usagef("name a directory: aof man man/man1", "the directory's name is empty")
+		return usagef("specify a directory: aof man man/man1", "the directory name is empty")
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("make the directory of the pages: %w", err)
+		return fmt.Errorf("create the directory for the pages: %w", err)
 	}
 	root.PersistentFlags().Lookup("dir").DefValue = defaultDir // whatever AOF_DIR says here
 	report := manReport{Dir: dir}
@@ -111,7 +110,7 @@ func manPage(w io.Writer, cmd *cobra.Command) {
 		preformatted(w, strings.Split(cmd.Example, "\n"))
 	}
 	if shared.HasFlags() {
-		section(w, "SETTINGS OF THE STORE")
+		section(w, "STORE SETTINGS")
 		shared.VisitAll(func(f *pflag.Flag) { manFlag(w, f) })
 	}
 	section(w, "SEE ALSO")

@@ -100,5 +100,5 @@ func TestGroffHasNothingToSayAboutThePages(t *testing.T) {
 func TestADirectoryWherePagesCannotBeWrittenIsSaid(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
-	c.fails(exitIO, []string{"make the directory of the pages"}, "man", c.file("file", "")+"/man1")
+	c.fails(exitIO, []string{"create the directory for the pages"}, "man", c.file("file", "")+"/man1")
 }

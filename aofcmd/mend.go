@@ -16,37 +16,32 @@ import (
 	"github.com/aof2/aof/aofhttp"
 )
 
-const mendHelp = `Without BACKUP, or with --dry-run, verify the store, list the records that no copy has any more,
-neither on the disk nor in the bucket, and change nothing. All others are safe, and go on into
-packs and the bucket. The bucket is only listed, except for objects that a running program knows
-to be damaged; --tier all reads all objects.
+const mendHelp = `Without BACKUP, or with --dry-run, verify the store and list the records that have no intact copy
+on the disk or in the bucket. This changes nothing. Objects are only listed, unless a running
+program knows that they are damaged or you use --tier all.
 
-With BACKUP, the directory of a backup, verify the store, and replace each damaged file by the
-copy there. Files that are complete never change, so every backup made since has the same
-bytes; a copy that is damaged itself is not taken. Where the backup is older than that, missing
-records are taken from it one by one. The backup stays as it is. With --tier all, damaged
-objects are mended too. mend waits until the bucket has what was mended. An object that is
-gone is replaced only if the backup has all its records, because it may just not be mounted.
-If it is lost, use --give-up, and then mend from the backup again.
+With BACKUP, a backup directory, replace each damaged file with its intact copy from the backup,
+or recover individual records if the backup is older than the file. With --tier all, damaged
+objects are repaired too. The backup is not modified, and repair waits until the result is
+uploaded. A missing object is replaced only if the backup has all its records, because its disk
+may just be unmounted. If it is lost, use --give-up and then repair from the backup again.
 
-With --give-up, say that nobody looks any more for what is still missing. From then on it is no
-damage for verify, restore, the page of a server and its alerts, and the damaged files may go.
-Reading these records is an error, unless a backup mends them after all. On a terminal, mend
-lists them and asks first; --yes is the answer for those who know. It waits until the bucket
-knows what was given up. Packs and objects that are gone count as lost: if they were moved, or
-the bucket keeps versions, put them back first.
+With --give-up, mark the remaining missing records as lost. Missing packs and objects count as
+lost too, so first put back any that were moved or have older versions. verify, restore and the
+health checks then stop reporting these records, and the damaged files can be removed. Reading
+them still fails, unless a backup repairs them later. On a terminal, repair asks for confirmation
+unless you use --yes. It waits until the change is recorded in the bucket.
 
-Both first undo a single changed byte in a pack, with --tier all also in an object, and rebuild
-the seek table of a pack on the disk. Such records are listed as missing until then. A pack
-with more damage is replaced by one that has its readable records.
+Both modes first correct single-byte errors in packs (and in objects, with --tier all) and rebuild
+damaged seek tables. A pack with more damage is rewritten with its readable records.
 
-The exit code is 1 as long as records are missing that were not given up, or a pack is damaged
-and the bucket with its copy cannot be read. With BACKUP or --give-up, it is also 1 if something
-stays damaged. It is never 0 while the store stays read-only.
+The exit code is 1 if missing records are not marked as lost, or if a pack is damaged and the
+bucket cannot be read. With BACKUP or --give-up, it is also 1 if damage remains. It is never 0
+while the store is read-only.
 
-With --json, mended are the files that were replaced, damaged those for which no intact copy
-was found, and found is how many missing records are back. uploaded are damaged objects whose
-records the bucket has again, and upload_error is there if it may lack what was mended:
+With --json, mended lists the replaced files, damaged those without an intact copy, and uploaded
+the repaired objects. found counts the recovered records, and lacks lists the missing ones.
+upload_error is present if the repairs may not be in the bucket yet:
   {"mended":["journal/..."],"damaged":[],"found":1,"uploaded":[],
    "lacks":[{"stream":"s","id":1,"first":4,"last":5,"file":"journal/...","given_up":false}]}`
 
@@ -56,7 +51,7 @@ func (a *app) mendCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "repair [BACKUP]",
 		Aliases: []string{"mend"},
-		Short:   "Repair damaged files from a backup, or give up what nobody has",
+		Short:   "Repair damage from a backup, or mark unrecoverable records as lost",
 		Long:    mendHelp,
 		Example: "  aof repair\n  aof repair /mnt/backup/2026-05-31\n  aof repair --give-up",
 		Args:    arguments(0, 1, "[BACKUP]"),
@@ -71,7 +66,8 @@ func (a *app) mendCommand() *cobra.Command {
 			}
 			switch {
 			case len(args) > 0 && giveUp:
-				return usagef("mend from the backup first, then see what is left", "--give-up goes without BACKUP")
+				return usagef("repair from the backup first, then check what is still missing",
+					"--give-up cannot be used with BACKUP")
 			case len(args) > 0 && !dry:
 				return a.mendFrom(ctx, args[0], o)
 			case giveUp && !dry:
@@ -84,8 +80,8 @@ func (a *app) mendCommand() *cobra.Command {
 			return stillMissing(open)
 		},
 	}
-	cmd.Flags().BoolVar(&giveUp, "give-up", false, "say that nobody looks any more for what is missing")
-	cmd.Flags().Var(&most, "at-most", "with --give-up: give up nothing if more records than this are missing")
+	cmd.Flags().BoolVar(&giveUp, "give-up", false, "mark the missing records as lost")
+	cmd.Flags().Var(&most, "at-most", "with --give-up: do nothing if more records than this are missing")
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only list what is missing")
 	cmd.Flags().Var(&tier, "tier", "what to verify: only the disk, or the bucket as well")
 	yesFlag(cmd, &yes)
@@ -195,8 +191,9 @@ func afterGivingUp(ctx context.Context, s *aof.Store, damaged []string) *aof.Men
 func atMost(missing []aof.MissingRecords, most number) error {
 	if _, open := reportLacked(missing); most.set && open > most.value {
 		return &failure{
-			code: exitDamage, what: fmt.Sprintf("nothing was given up: %s missing, which is more than %d", isAre(open, "record"), most.value),
-			do: "`aof mend` lists them. The number includes records that undoing a single changed byte brings back: " +
+			code: exitDamage, what: fmt.Sprintf("nothing was marked as lost: %s missing, which is more than %d",
+				isAre(open, "record"), most.value),
+			do: "`aof repair` lists them. The number includes records that single-byte correction can recover: " +
 				"for a damaged object, try `aof hydrate STREAM` first",
 		}
 	}
@@ -206,7 +203,7 @@ func atMost(missing []aof.MissingRecords, most number) error {
 // ofMend keeps whoever is on another machine from having files of this one read.
 func ofMend(args []string) (aofhttp.Right, string, error) {
 	if len(args) > 0 {
-		return 0, "", usagef("type the command on the machine that has the store", "a backup is not read for somebody on another machine")
+		return 0, "", usagef("run the command on the store's machine", "a remote client cannot make the server read a backup")
 	}
 	return aofhttp.Admin, "", nil
 }
@@ -236,16 +233,20 @@ func (a *app) mendFrom(ctx context.Context, backup string, o aof.VerifyOptions) 
 // withBackup inspects a backup of the store that ends there, runs use and closes it.
 func withBackup(ctx context.Context, dir string, backup string, end aof.Position, use func(*aof.View) error) error {
 	if info, err := os.Stat(backup); err == nil && !info.IsDir() {
-		return usagef("if it is the archive of a backup, extract it with `tar -xf`, and name that directory", "%s is not a directory", backup)
+		return usagef("if it is a backup archive, extract it with `tar -xf` and use that directory",
+			"%s is not a directory", backup)
 	}
 	v, err := aof.Inspect(ctx, backup, nil)
 	switch {
 	case errors.Is(err, aof.ErrNotFound):
-		return &failure{code: exitNotFound, what: "there is no backup in " + backup, do: "name the directory that `aof backup` made, or into which its archive was extracted", err: err}
+		return &failure{
+			code: exitNotFound, what: "there is no backup in " + backup,
+			do: "use the directory that `aof backup` created, or into which its archive was extracted", err: err,
+		}
 	case err != nil:
 		return fmt.Errorf("open the backup in %s: %w", backup, err)
 	case v.End().Store != end.Store:
-		err = usagef("name a backup of the store in "+dir, "%s has a backup of another store", backup)
+		err = usagef("use a backup of the store in "+dir, "%s is a backup of another store", backup)
 	default:
 		err = use(v)
 	}
@@ -270,8 +271,8 @@ func (a *app) mended(ctx context.Context, s *aof.Store, rep *aof.MendReport) err
 	case len(rep.Damaged) > 0:
 		return &failure{
 			code: exitDamage, what: plural(len(rep.Damaged), "file or object is still damaged", "files or objects are still damaged"),
-			do: "`aof verify --tier all` says what to do. If the disk or the bucket failed, run the same command again. " +
-				"If an object is gone, mount its disk or put it back. If it is lost, run `aof mend --give-up` first",
+			do: "run `aof verify --tier all` for advice. If the disk or the bucket failed, run the same command again. " +
+				"If an object is missing, mount its disk or put it back. If it is lost, run `aof repair --give-up` first",
 		}
 	}
 	return nil
@@ -304,10 +305,10 @@ func (r mendReport) text(w io.Writer) {
 		fmt.Fprintf(w, "%s: replaced by the copy in the backup\n", f)
 	}
 	if r.Found > 0 {
-		fmt.Fprintf(w, "%s back\n", plural(r.Found, "record is", "records are"))
+		fmt.Fprintf(w, "%s recovered\n", plural(r.Found, "record was", "records were"))
 	}
 	for _, key := range r.Uploaded {
-		fmt.Fprintf(w, "%s: was damaged, and is replaced in the bucket\n", key)
+		fmt.Fprintf(w, "%s: was damaged, and has been replaced in the bucket\n", key)
 	}
 	for _, f := range r.Damaged {
 		fmt.Fprintf(w, "%s: still damaged\n", f)
@@ -317,7 +318,7 @@ func (r mendReport) text(w io.Writer) {
 		fmt.Fprintln(w, "no record is known to be missing")
 	}
 	if r.UploadErr != "" {
-		fmt.Fprintf(w, "the bucket may lack what was mended or given up until `aof upload` succeeds: %s\n", r.UploadErr)
+		fmt.Fprintf(w, "these changes may not be in the bucket until `aof upload` succeeds: %s\n", r.UploadErr)
 	}
 }
 
@@ -327,9 +328,10 @@ func stillMissing(open uint64) error {
 		return nil
 	}
 	return &failure{
-		code: exitDamage, what: plural(open, "record is missing, which no copy has", "records are missing, which no copy has"),
-		do: "`aof mend BACKUP` takes damaged files from a backup. " +
-			"If none has them, `aof mend --give-up` ends the warnings. " +
-			"For a damaged object, add `--tier all`. Both first undo a single changed byte in a pack or object",
+		code: exitDamage,
+		what: plural(open, "record is missing and has no intact copy", "records are missing and have no intact copy"),
+		do: "`aof repair BACKUP` replaces damaged files from a backup. " +
+			"If no backup has them, `aof repair --give-up` marks the records as lost. " +
+			"For a damaged object, add `--tier all`. Both first correct single-byte errors in packs and objects",
 	}
 }

@@ -40,7 +40,7 @@ func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []st
 			return err
 		}
 		if open == 0 && l.damaged > 0 && l.unknown == nil {
-			a.note("%s all the same: `aof verify --tier all` says what to do", isDamaged(l.damaged))
+			a.note("%s nevertheless: run `aof verify --tier all` for advice", isDamaged(l.damaged))
 		}
 		return l.unknown
 	})
@@ -62,7 +62,7 @@ func findLosses(ctx context.Context, a *app, v *aof.View, o aof.VerifyOptions) (
 	if away != nil && !errors.Is(away, aof.ErrUnavailable) {
 		return nil, away
 	} else if away != nil && a.settings.Given.Bucket != "" {
-		a.note("the bucket cannot be asked for what it lacks: %v", away)
+		a.note("the bucket cannot be checked for missing objects: %v", away)
 	}
 	found, err := v.Verify(ctx, o)
 	if err != nil {
@@ -173,10 +173,10 @@ func needsBucket(file string, why error) error {
 	return &failure{
 		code: exitDamage,
 		what: fmt.Sprintf("%s is damaged, and it is not known whether the bucket has its records: %s", file, plain(why)),
-		do: "run the same command when the bucket answers. If no setting names it, set `cold`. " +
+		do: "run the same command when the bucket is reachable. If none is configured, set `cold`. " +
 			"Restart a running program after that. " +
-			"`aof mend BACKUP` replaces a pack on the disk without the bucket. " +
-			"`aof mend --give-up --yes` without --at-most gives up the records that other files have lost",
+			"`aof repair BACKUP` replaces a pack on the disk without the bucket. " +
+			"`aof repair --give-up --yes` without --at-most marks the records missing from other files as lost",
 	}
 }
 

@@ -23,24 +23,24 @@ func TestMendRepairsOrGivesUp(t *testing.T) {
 	harm()
 	c.fails(exitDamage, []string{"records 6..6"}, "upload", "--cold", bucket)
 	r := c.run("mend")
-	c.wantFailure(r, exitDamage, "1 record is missing", "`aof mend --give-up` ends the warnings")
-	c.wantText(r.stdout, "record 6 is missing, and stood in "+sealed.path)
-	c.wantText(c.run("ls").stdout, "lacks 1 record that no copy has any more")
+	c.wantFailure(r, exitDamage, "1 record is missing", "`aof repair --give-up` marks the records as lost")
+	c.wantText(r.stdout, "record 6 is missing, formerly in "+sealed.path)
+	c.wantText(c.run("ls").stdout, "is missing 1 record with no intact copy")
 	c.fails(exitDamage, []string{"damaged"}, "backup", filepath.Join(t.TempDir(), "lacking"))
 
 	c.fails(exitNotFound, []string{"there is no backup in"}, "mend", filepath.Join(backup, "none"))
 	c.fails(exitUsage, []string{"backup of another store"}, "mend", layered(t).dir)
-	c.fails(exitUsage, []string{"--give-up goes without BACKUP"}, "mend", backup, "--give-up")
+	c.fails(exitUsage, []string{"--give-up cannot be used with BACKUP"}, "mend", backup, "--give-up")
 
 	restored := newCLI(t)
 	restored.dir = filepath.Join(t.TempDir(), "restored")
 	r = restored.run("restore", "--from", bucket)
-	restored.wantFailure(r, exitDamage, "1 record is missing, which no object has")
+	restored.wantFailure(r, exitDamage, "1 record is missing from the bucket")
 	restored.wantText(r.stdout, "record 6 is missing", "restored into")
 	if r = restored.run("mend", "--give-up"); r.code != exitDone { // its first upload notes that the store has moved
 		t.Errorf("%+v", r)
 	}
-	restored.wantText(r.stdout, "record 6 is missing, and given up")
+	restored.wantText(r.stdout, "record 6 is missing, marked as lost")
 	restored.ok("verify", "--tier", "all")
 
 	r = c.run("mend", backup, "--json", "--cold", bucket) // which the restored store has taken
@@ -61,7 +61,7 @@ func TestTheBucketAndReadersKnowWhatWasGivenUp(t *testing.T) {
 	c.flip(sealed.path, sealed.ofKind(1)[2].off+frameHeaderBytes+5*recordHeaderBytes)
 	c.fails(exitDamage, []string{"records 6..6"}, "upload", "--cold", bucket)
 	report := decode[mendReport](t, c.ok("mend", "--give-up", "--json", "--cold", bucket))
-	c.wantText(newCLI(t).ok("restore", "--from", bucket, "--dry-run"), "given up")
+	c.wantText(newCLI(t).ok("restore", "--from", bucket, "--dry-run"), "marked as lost")
 	c.wantFailure(c.run("cat", report.Lacks[0].Stream), exitDamage, "they were given up")
 }
 
@@ -100,13 +100,14 @@ func TestMendLooksIntoTheBucket(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := restored.run("mend", "--cold", bucket)
-		restored.wantFailure(r, exitDamage, "missing", "`aof mend BACKUP`")
-		restored.wantText(r.stdout, "and stood in packs/"+filepath.Base(objects[0]))
-		restored.wantText(restored.run("mend", "--cold", fileURL(filepath.Join(dir, "elsewhere"))).stderr, "the bucket cannot be asked")
+		restored.wantFailure(r, exitDamage, "missing", "`aof repair BACKUP`")
+		restored.wantText(r.stdout, "formerly in packs/"+filepath.Base(objects[0]))
+		restored.wantText(restored.run("mend", "--cold", fileURL(filepath.Join(dir, "elsewhere"))).stderr,
+			"the bucket cannot be checked")
 		if mended {
-			restored.wantText(restored.ok("mend", backup, "--cold", bucket), "back\n")
+			restored.wantText(restored.ok("mend", backup, "--cold", bucket), "recovered\n")
 		} else {
-			restored.wantText(restored.ok("mend", "--give-up", "--cold", bucket), "given up")
+			restored.wantText(restored.ok("mend", "--give-up", "--cold", bucket), "marked as lost")
 		}
 		restored.ok("verify", "--tier", "all", "--cold", bucket)
 	}
@@ -157,11 +158,11 @@ func TestMendSaysFirstWhatIsMissing(t *testing.T) {
 		c.wantFailure(r, exitDamage, "1 record is missing")
 		c.wantText(r.stdout, "bob: record 100 is missing")
 	}
-	c.wantText(c.ok2("mend", "--give-up", "--dry-run"), "bob: record 100 is missing, and stood in")
-	c.fails(exitDamage, []string{"nothing was given up"}, "mend", "--give-up", "--at-most", "0")
+	c.wantText(c.ok2("mend", "--give-up", "--dry-run"), "bob: record 100 is missing, formerly in")
+	c.fails(exitDamage, []string{"nothing was marked as lost"}, "mend", "--give-up", "--at-most", "0")
 	c.fails(exitUsage, []string{"extract it"}, "mend", filepath.Join(c.dir, settings.FileName))
-	c.wantText(c.ok2("mend", "--give-up", "--at-most", "1"), "bob: record 100 is missing, and given up")
-	c.wantText(c.ok2("mend", backup), "1 record is back")
+	c.wantText(c.ok2("mend", "--give-up", "--at-most", "1"), "bob: record 100 is missing, marked as lost")
+	c.wantText(c.ok2("mend", backup), "1 record was recovered")
 	c.ok("verify", "--tier", "all")
 }
 
@@ -175,7 +176,7 @@ func TestMendRefillsAPackWithoutAnIntactCopy(t *testing.T) {
 		c.ok("forget", "ann")
 		c.harmPack(filepath.Join(c.dir, "warm"))
 		c.harmPack(filepath.Join(bucket, "packs"))
-		c.wantText(c.ok2("mend", backup, "--tier", tier), "200 records are back")
+		c.wantText(c.ok2("mend", backup, "--tier", tier), "200 records were recovered")
 		c.ok("verify", "--tier", "all")
 		restored := newCLI(t)
 		restored.ok("restore", "--from", fileURL(bucket))
@@ -192,7 +193,8 @@ func TestMendWaitsForTheBucket(t *testing.T) {
 	c.ok("upload")
 	backup := c.backedUp()
 	object := c.harmPack(filepath.Join(bucket, "packs"))
-	c.wantText(c.ok2("mend", backup, "--tier", "all"), filepath.Base(object)+": was damaged, and is replaced in the bucket")
+	c.wantText(c.ok2("mend", backup, "--tier", "all"),
+		filepath.Base(object)+": was damaged, and has been replaced in the bucket")
 	c.ok("verify", "--tier", "all")
 }
 
@@ -204,15 +206,15 @@ func TestForgetNamesWhatItGivesUp(t *testing.T) {
 	c.okPipe("more\n", "append", "bob", "--hot-only") // or a pack may have the record
 	c.harm(strings.Fields(records)[99])
 	c.fails(exitDamage, nil, "upload")
-	c.wantText(c.ok2("info"), "1 record: `aof mend` lists them")
-	c.wantText(c.ok2("forget", "ann", "--dry-run"), "would be given up", "bob: record 100 is missing")
+	c.wantText(c.ok2("info"), "1 record: `aof repair` lists them")
+	c.wantText(c.ok2("forget", "ann", "--dry-run"), "would be marked as lost", "bob: record 100 is missing")
 	if plan := decode[forgetPlan](t, c.dry("forget", "bob", "--json")); len(plan.GivenUp) > 0 {
 		t.Errorf("what is forgotten is given up: %+v", plan)
 	}
 	if got := decode[forgetReport](t, c.ok("forget", "ann", "--json")).GivenUp; len(got) != 1 || got[0].Stream != "bob" || got[0].First != 100 {
 		t.Errorf("given up: %+v", got)
 	}
-	c.wantText(c.ok2("mend", backup), "1 record is back")
+	c.wantText(c.ok2("mend", backup), "1 record was recovered")
 	if c.ok("cat", "bob") != records+"more\n" {
 		t.Error("records are lost")
 	}
@@ -227,7 +229,8 @@ func TestAnIncompleteRestoreNamesWhatIsLost(t *testing.T) {
 	c.ok("upload")
 	c.must(os.Remove(c.harmPack(filepath.Join(bucket, "packs"))))
 	restore := []string{"restore", "--from", fileURL(bucket), "--incomplete"}
-	c.wantText(newCLI(t).dry(restore...), "ann: record 1 is missing", "bob: records 1 to 200 are missing, and stood in packs/")
+	c.wantText(newCLI(t).dry(restore...), "ann: record 1 is missing",
+		"bob: records 1 to 200 are missing, formerly in packs/")
 	if r := decode[restoreReport](t, newCLI(t).ok(append(restore, "--json")...)); len(r.Lacks) != 2 || r.Streams[1].Records != 1 {
 		t.Errorf("%+v", r)
 	}
@@ -255,7 +258,7 @@ func TestMendKeepsAnObjectThatIsStillGone(t *testing.T) {
 				c.ok("restore", "--from", fileURL(bucket), "--incomplete")
 			}
 			c.must(os.Rename(a, objects[0]))
-			c.fails(exitDamage, []string{"nothing was given up: 1 record is"}, "mend", "--give-up", "--at-most", "0")
+			c.fails(exitDamage, []string{"nothing was marked as lost: 1 record is"}, "mend", "--give-up", "--at-most", "0")
 			if before {
 				c.fails(exitDamage, []string{"1 record is missing"}, "mend", old)
 			}
@@ -278,7 +281,7 @@ func TestAStoreKnowsWhatAnIncompleteRestoreLacked(t *testing.T) {
 	}
 	for name, way := range map[string]func(s scene) (whole *cli){
 		"a backup": func(s scene) *cli {
-			s.wantText(s.ok2("mend", s.backup), "201 records are back")
+			s.wantText(s.ok2("mend", s.backup), "201 records were recovered")
 			return s.cli
 		},
 		"the object is put back": func(s scene) *cli {
@@ -289,15 +292,15 @@ func TestAStoreKnowsWhatAnIncompleteRestoreLacked(t *testing.T) {
 		},
 		"another restore": func(s scene) *cli {
 			report := newCLI(s.t).ok("restore", "--from", s.bucket, "--incomplete")
-			s.wantText(report, "200 are missing, and stood in packs/")
+			s.wantText(report, "200 are missing, formerly in packs/")
 			s.putBack()
 			again := newCLI(s.t)
 			again.ok("restore", "--from", s.bucket)
 			return again
 		},
 		"they are given up": func(s scene) *cli {
-			s.wantText(s.ok2("mend", "--give-up"), "bob: records 1 to 200 are missing, and given up")
-			s.wantText(s.ok2("ls"), "bob lacks 200 records")
+			s.wantText(s.ok2("mend", "--give-up"), "bob: records 1 to 200 are missing, marked as lost")
+			s.wantText(s.ok2("ls"), "bob is missing 200 records")
 			s.ok("verify", "--tier", "all")
 			s.ok2("upload")
 			newCLI(s.t).ok("restore", "--from", s.bucket, "--dry-run")
@@ -319,13 +322,13 @@ func TestAStoreKnowsWhatAnIncompleteRestoreLacked(t *testing.T) {
 			if bob.Records != 1 || bob.Missing != 200 {
 				t.Fatalf("%+v", bob)
 			}
-			s.wantText(s.ok2("ls"), "ann lacks 1 record", "bob lacks 200 records")
+			s.wantText(s.ok2("ls"), "ann is missing 1 record", "bob is missing 200 records")
 			s.fails(exitDamage, []string{"201 records are missing"}, "mend")
 			whole := way(s)
 			if whole == nil {
 				return
 			}
-			if ls := whole.ok2("ls"); strings.Contains(ls, "lacks") || whole.ok2("cat", "bob") != records+"more\n" {
+			if ls := whole.ok2("ls"); strings.Contains(ls, "is missing") || whole.ok2("cat", "bob") != records+"more\n" {
 				t.Errorf("records are missing: %s", ls)
 			}
 			whole.ok("verify", "--tier", "all")
@@ -338,7 +341,7 @@ func TestGivingUpLeavesNoDamagedObjectUnmentioned(t *testing.T) {
 	c, bucket, _ := annAndBob(t)
 	c.ok("upload")
 	c.harmPack(filepath.Join(bucket, "packs"))
-	c.wantText(c.run("mend", "--tier", "all").stderr, "damaged all the same")
+	c.wantText(c.run("mend", "--tier", "all").stderr, "damaged nevertheless")
 	c.ok2("mend", "--give-up", "--tier", "all")
 	c.ok("verify", "--tier", "all")
 }
@@ -362,7 +365,7 @@ func TestARefusalToGiveUpLetsAnObjectBePutBack(t *testing.T) {
 	c := newCLI(t)
 	c.ok("restore", "--from", fileURL(bucket))
 	putBack := c.harmObject(bucket)
-	c.fails(exitDamage, []string{"nothing was given up"}, "mend", "--give-up", "--tier", "all", "--at-most", "0")
+	c.fails(exitDamage, []string{"nothing was marked as lost"}, "mend", "--give-up", "--tier", "all", "--at-most", "0")
 	putBack()
 	if c.ok("cat", "bob") != records {
 		t.Error("records are lost")
@@ -401,8 +404,8 @@ func TestMendListsAndSparesAnObjectThatTheServerHasMet(t *testing.T) {
 	c.fails(exitDamage, []string{"corrupt"}, "cat", "ann") // nobody reads bob
 	r := c.run("mend")
 	c.wantFailure(r, exitDamage, "201 records are missing")
-	c.wantText(r.stdout, "bob: records 1 to 200 are missing, and stood in packs/")
-	c.fails(exitDamage, []string{"nothing was given up"}, "mend", "--give-up", "--at-most", "200")
+	c.wantText(r.stdout, "bob: records 1 to 200 are missing, formerly in packs/")
+	c.fails(exitDamage, []string{"nothing was marked as lost"}, "mend", "--give-up", "--at-most", "200")
 	putBack()
 	c.ok("cat", "bob")
 }
@@ -411,7 +414,7 @@ func TestARefusalToGiveUpSparesTheObjectOfADamagedPack(t *testing.T) {
 	t.Parallel()
 	c, bucket, records := withDamagedPack(t)
 	putBack := c.harmObject(bucket)
-	c.fails(exitDamage, []string{"nothing was given up"}, "mend", "--give-up", "--at-most", "0")
+	c.fails(exitDamage, []string{"nothing was marked as lost"}, "mend", "--give-up", "--at-most", "0")
 	putBack()
 	if c.ok2("cat", "bob") != records {
 		t.Error("records are lost")

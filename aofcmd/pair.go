@@ -63,7 +63,7 @@ func inspectAsFollower(ctx context.Context, s *aof.Store) (*aof.View, error) {
 	v, err := aof.InspectBucket(ctx, s.Options().Cold, nil)
 	if err == nil && v.End().Store == has.Store && v.End().Place < has.Place {
 		_ = v.Close() // it was not read
-		const what = "the bucket does not show its newest records at present: a failover may be under way"
+		const what = "the bucket does not show its newest records yet: a failover may be in progress"
 		return nil, &failure{code: exitUnavailable, what: what, do: "wait a moment" + runAgain}
 	}
 	return v, err
@@ -89,8 +89,8 @@ func admitPair(a *app, cmd *cobra.Command) error {
 	defer o.client.CloseIdleConnections()
 	if o.ask(ctx, "/v1/store", &now) != nil || now.Pair == nil {
 		if looks {
-			a.note("%s is the directory of one machine of a pair, and no server answers there. "+
-				"It may lack records, or have some that a takeover took back: --bucket URL reads the log", a.dir)
+			a.note("%s belongs to a failover pair, and no server responds there. "+
+				"It may lack records or contain rolled-back ones. Use --bucket URL to read the current log", a.dir)
 		}
 		return nil
 	}
@@ -100,16 +100,16 @@ func admitPair(a *app, cmd *cobra.Command) error {
 	case !looks:
 		return notHere(aof.Turn{Leader: now.Pair.Leader, Address: now.Pair.Address})
 	}
-	return a.elsewhere(cmd.Context(), stoppedPair(a.dir, "its server is ending"))
+	return a.elsewhere(cmd.Context(), stoppedPair(a.dir, "its server is shutting down"))
 }
 
 // notHere refuses a verb at a machine that takes no changes.
 func notHere(t aof.Turn) error {
 	do := "run this on the leader, or with --server " + cmp.Or(t.Address, "URL")
 	if t.Leads {
-		do = "`aof top` says what is wrong with the bucket. Put that right" + runAgain
+		do = "`aof status` shows what is wrong with the bucket. Fix that" + runAgain
 	}
-	return &failure{code: exitUnavailable, what: wire.WhyNotHere(&t), do: "nothing has happened: " + do}
+	return &failure{code: exitUnavailable, what: wire.WhyNotHere(&t), do: "nothing was changed: " + do}
 }
 
 // stoppedPair refuses to open the directory of a pair. It matches aof.ErrLocked: a verb waits for the server, which may
@@ -117,10 +117,10 @@ func notHere(t aof.Turn) error {
 func stoppedPair(dir, why string) error {
 	return &failure{
 		code: exitUnavailable, err: aof.ErrLocked,
-		what: fmt.Sprintf("%s is the directory of one machine of a pair (%s), and no server runs there: "+
-			"another machine may lead", dir, why),
-		do: "name the machines with --server URL,URL, or start `aof serve` there with its lease. " +
-			"`aof serve --lease none` ends the pair: see docs/server/failover.md",
+		what: fmt.Sprintf("%s belongs to a failover pair (%s), and no server is running there: "+
+			"another machine may be the leader", dir, why),
+		do: "use --server URL,URL, or start `aof serve` there with its lease. " +
+			"`aof serve --lease none` dissolves the pair: see docs/server/failover.md",
 	}
 }
 
@@ -135,13 +135,13 @@ func opener(ctx context.Context, a *app, bucket object.Store) func(*aof.Options)
 	case lease == settings.NoLease:
 		return func(o *aof.Options) (*aof.Store, error) { return openAlone(ctx, a, name, o) }
 	case name != "":
-		why = "its file " + pairNote + " says so"
+		why = "it contains " + pairNote
 	case lease > 0 && !a.isBackup(ctx):
 		why = "its settings have a lease"
 	case a.log != nil && !hasJournal(a.dir): // volumeGuard checks the bucket
 	case bucket != nil && !isServed(ctx, a.dir):
 		if held := leaseOf(ctx, bucket); held.Length > 0 {
-			why = "its bucket has a lease, taken last by " + held.Name
+			why = "its bucket has a lease, last held by " + held.Name
 		}
 	}
 	if why == "" {
@@ -151,12 +151,12 @@ func opener(ctx context.Context, a *app, bucket object.Store) func(*aof.Options)
 	if a.pair.role == wire.RoleLapsed { // the verb waits for the lease as it does for a server
 		err = &failure{
 			code: exitUnavailable, err: aof.ErrLocked, what: wire.WhyNotHere(&aof.Turn{Leads: true}),
-			do: "`aof top` says what is wrong with the bucket",
+			do: "`aof status` shows what is wrong with the bucket",
 		}
 	}
 	if a.log != nil { // aof serve has nothing to wait for
-		err = usagef("give it the same --lease as the other machine, or end the pair with --lease none",
-			"%s is the directory of one machine of a pair (%s), and no lease is set", a.dir, why)
+		err = usagef("use the same --lease as the other machine, or dissolve the pair with --lease none",
+			"%s belongs to a failover pair (%s), and no lease is set", a.dir, why)
 	}
 	return func(*aof.Options) (*aof.Store, error) { return nil, err }
 }
@@ -168,14 +168,14 @@ func openAlone(ctx context.Context, a *app, name string, o *aof.Options) (*aof.S
 		host, _ := os.Hostname() // as in package aof
 		if held := leaseOf(ctx, o.Cold); held.Length > 0 && held.Name != cmp.Or(name, host) {
 			return nil, &failure{
-				code: exitUnavailable, what: "this machine cannot end the pair: " + held.Name + " has led last",
-				do: "end it there. Or start this one with its lease, stop the other, and end it when this one has taken over",
+				code: exitUnavailable, what: "this machine cannot dissolve the pair: " + held.Name + " was the last leader",
+				do: "do it there. Or start this machine with its lease, stop the other, and retry once this one is the leader",
 			}
 		}
 	}
 	s, err := aof.Open(ctx, a.dir, o)
 	if err == nil && name != "" {
-		a.note("this machine goes on without a lease. The other machine of the pair has to stay stopped")
+		a.note("this machine is now running without a lease. The other machine of the pair must stay stopped")
 	}
 	return s, err
 }
@@ -223,8 +223,8 @@ func findLeader(ctx context.Context, a *app) error {
 	}
 	if a.writes && !leads(&s.terms) {
 		return awayError{&failure{
-			code: exitUnavailable, what: "no machine of " + a.pair.servers + " leads at present",
-			do: "nothing has happened. `aof top` with the same --server says why",
+			code: exitUnavailable, what: "none of " + a.pair.servers + " is currently the leader",
+			do: "nothing was changed. `aof status` with the same --server shows why",
 		}}
 	}
 	return nil

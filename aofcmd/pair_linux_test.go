@@ -144,9 +144,9 @@ func TestNoVerbChangesTheDirectoryOfAMachineThatDoesNotLead(t *testing.T) {
 	one.c.wantText(one.c.run("cat", "s").stderr, "may lack records")
 	alone := []string{"serve", "--listen", "none", "--cold", fileURL(bucket)}
 	one.c.fails(exitUsage, []string{"--lease none"}, alone...)
-	one.c.fails(exitUnavailable, []string{"two has led last"}, append(alone, "--lease", "none")...)
+	one.c.fails(exitUnavailable, []string{"two was the last leader"}, append(alone, "--lease", "none")...)
 	one.c.must(os.Remove(filepath.Join(one.c.dir, pairNote)))
-	refused(one.c, "its bucket has a lease, taken last by two", "--cold", fileURL(bucket))
+	refused(one.c, "its bucket has a lease, last held by two", "--cold", fileURL(bucket))
 	one.c.must(os.WriteFile(filepath.Join(one.c.dir, "aof.toml"), []byte("[serve]\nlease = \"15s\"\n"), 0o600))
 	refused(one.c, "its settings have a lease")
 }
@@ -156,21 +156,21 @@ func TestSettingsThatMakeNoPairAreRefused(t *testing.T) {
 	c := newCLI(t)
 	cold := "--cold=" + fileURL(t.TempDir())
 	for says, flags := range map[string][]string{
-		"with its unit":   {cold, "--lease", "15"},
-		"500ms is outsi":  {cold, "--lease", "500ms"},
-		"is outside 1s..": {cold, "--lease", "8760h"},
-		"no bucket":       {"--lease", "15s"},
-		"hot_only":        {cold, "--lease", "15s", "--hot-only"},
-		"no URL":          {cold, "--lease", "15s", "--address", "logs-1:4637"},
-		"not one line":    {cold, "--lease", "15s", "--name", "a\nb"},
+		"with its unit":          {cold, "--lease", "15"},
+		"500ms is outsi":         {cold, "--lease", "500ms"},
+		"is outside 1s..":        {cold, "--lease", "8760h"},
+		"no bucket":              {"--lease", "15s"},
+		"hot_only":               {cold, "--lease", "15s", "--hot-only"},
+		"not a valid server URL": {cold, "--lease", "15s", "--address", "logs-1:4637"},
+		"not one line":           {cold, "--lease", "15s", "--name", "a\nb"},
 	} {
 		c.fails(exitUsage, []string{says}, append([]string{"serve", "--listen", "none"}, flags...)...)
 	}
 	if _, err := os.Stat(c.dir); err == nil {
 		t.Error("a store was made")
 	}
-	c.fails(exitUnavailable, []string{"no server runs"}, "take")
-	for says, server := range map[string]string{"whole URL": "https://a,b", "plain text": "https://a,http://b"} {
+	c.fails(exitUnavailable, []string{"no server is running"}, "take")
+	for says, server := range map[string]string{"complete URL": "https://a,b", "plain text": "https://a,http://b"} {
 		(&cli{t: t, server: server}).fails(exitUsage, []string{says}, "ls")
 	}
 	(&cli{t: t, server: "https://a,https://b"}).fails(exitUsage, []string{"only one machine"}, "take")

@@ -70,7 +70,7 @@ func TestACommandMakesNoStoreInTheDirectoryOfAProgramThatFollowed(t *testing.T) 
 		s, err := aof.OpenOrFollow(t.Context(), c.dir, &aof.Options{Cold: bucket, Lease: time.Hour, Name: "two"})
 		c.must(err)
 		c.must(s.Close())
-		c.wantFailure(c.pipe("1\n", "append", "s", "--lock-wait", "0"), exitUnavailable, "one machine of a pair")
+		c.wantFailure(c.pipe("1\n", "append", "s", "--lock-wait", "0"), exitUnavailable, "belongs to a failover pair")
 	}
 }
 

@@ -65,7 +65,8 @@ func TestPrefixedInputThatIsCutKeepsWhatCameBefore(t *testing.T) {
 			c := newCLI(t)
 			r := c.pipe(row.input, "append", "s", "--length-prefixed", "--json")
 			durable := isAre(uint64(len(row.kept)), "record") + " durable in stream s"
-			c.wantFailure(r, exitDamage, row.problem, durable, "get the rest of the input, then go on with the same input: `aof append s --length-prefixed --json"+row.skip+"`")
+			c.wantFailure(r, exitDamage, row.problem, durable, "supply the rest of the input, "+
+				"then continue with the same input: `aof append s --length-prefixed --json"+row.skip+"`")
 			if len(row.kept) == 0 {
 				c.fails(exitNotFound, []string{"no stream s"}, "cat", "s")
 				return
@@ -88,7 +89,8 @@ func TestALengthOverTheLimitIsRefusedWithItsOffset(t *testing.T) {
 	for _, length := range []uint32{aof.DefaultMaxRecord + 1, 1 << 31, 1<<32 - 1} {
 		input := withLengths("one", "two") + string(binary.BigEndian.AppendUint32(nil, length)) + "and so on"
 		r := c.pipe(input, "append", "over", "--length-prefixed")
-		c.wantFailure(r, exitUsage, "stdin: record 3, whose length stands at byte 14, would have ", "over the limit of 16 MiB", "2 records are durable", "`aof append over --length-prefixed --skip 2`")
+		c.wantFailure(r, exitUsage, "stdin: record 3, whose length is at byte 14, would have ", "over the limit of 16 MiB",
+			"2 records are durable", "`aof append over --length-prefixed --skip 2`")
 	}
 	if got, want := c.ok("cat", "over"), strings.Repeat("one\ntwo\n", 3); got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -21,25 +21,21 @@ func (a *app) probeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "probe URL",
 		Short: "Test a bucket before a store relies on it",
-		Long: `Test a bucket with a small object, in every way that a store uses it: puts with and without
-conditions (several at once), reads, listings, checksums and deletes. It needs no store, and
-does no harm to a store or another probe in the same bucket. A store runs the same test after
-it is opened, before its first change to the bucket. The result is one of these:
+		Long: `Test every bucket operation that a store needs: plain and conditional uploads, reads, listings,
+checksums and deletes. The test uses a small object, and is safe in a bucket that is in use. A
+store runs the same test before it first writes to its bucket. The result is one of:
 
   usable                    exit code 0
   usable, with limitations  exit code 0, and a warning for each limitation
   not usable                exit code 4, with the step that failed and what to do about it
   unavailable               exit code 4: requests still failed after retries, so try again
 
-URL has the form of the setting cold: file:///directory or s3://bucket/prefix. The
-directory is created if it does not exist. Try it as the user that the store's program runs
-as: root may write where that user may not.
+URL is the value that you would give --cold: file:///directory or s3://bucket/prefix. A missing
+directory is created. Run probe as the same user as the server, because root has more permissions.
 
-With --json, usable is the verdict and limitations has the warnings. ok is false if a step
-failed, even one that a store can do without. Then step is the first that failed, advice is
-what to do about it, and problem is the response of the bucket. stale is set if the old object
-was shown after it had been replaced, as by a cache. marks_count is set if the server creates
-nothing where an object was deleted, as some do in a versioned bucket:
+With --json, usable is the verdict. ok is false if any step failed, even an optional one; step
+then names the first, and problem is the bucket's response. stale is set if a replaced object was
+still returned, as by a cache. marks_count is set if a delete marker blocks a conditional create:
   {"url":"s3://b/p","usable":true,"limitations":["what"],"ok":false,"write":true,
    "read":true,"if_absent":true,"if_match":true,"stale":true,"checksum":true,
    "delete":false,"marks_count":true,"step":"delete","advice":"why","problem":"why"}`,
@@ -74,7 +70,7 @@ const probePrefix = "probe"
 
 func (a *app) probe(ctx context.Context, url string) error {
 	if err := location.Check(url); err != nil {
-		return usagef("a URL is file:///directory or s3://bucket/prefix", "%v", err)
+		return usagef("the URL must be file:///directory or s3://bucket/prefix", "%v", err)
 	}
 	tidy := func() {}
 	defer func() { tidy() }()
@@ -92,12 +88,12 @@ func probeBucket(ctx context.Context, a *app, url string, bucket object.Store) e
 	defer func() { _ = tier.Close() }() // it has read no pack
 	found, err := tier.Examine(ctx)
 	if failed, ok := errors.AsType[*object.Error](err); ok && failed.Code != "" {
-		return bucketFailure("the bucket is unavailable for now, so the probe has no result", failed,
+		return bucketFailure("the bucket is temporarily unavailable, so the probe has no result", failed,
 			"try again later")
 	}
 	if err != nil {
-		return bucketFailure("the bucket gives no answer", bucketCause(err),
-			"look at the host, the port, and http or https in the URL, and whether this machine reaches them")
+		return bucketFailure("the bucket does not respond", bucketCause(err),
+			"check the scheme, host and port in the URL, and that this machine can reach them")
 	}
 	return a.probed(url, found)
 }
@@ -124,7 +120,8 @@ func tidies(note noter, dir string) func() {
 			_ = os.Remove(path) // a directory that somebody uses meanwhile is not empty, and stays; whoever takes the lock notices that it has gone
 		}
 		if info, err := os.Stat(dir); err == nil && isRoots(info) {
-			note("root has tried this, and %s is root's. If the program that is to use it runs as another user, give the directory to that user, and try it as that one: `sudo -u USER aof probe ...`", dir)
+			note("the probe ran as root, and root owns %s. If the store runs as another user, "+
+				"give that user the directory and run `sudo -u USER aof probe ...`", dir)
 		}
 	}
 }
@@ -184,16 +181,16 @@ func (r *probeReport) verdict() error {
 	}
 	if len(r.Limitations) > 0 { // the essential steps have passed: see object.Probe.Usable
 		return &failure{
-			code: exitUnavailable, what: "the bucket does not say whether an object is absent",
+			code: exitUnavailable, what: "the bucket does not report whether an object is absent",
 			do: "allow s3:ListBucket for the bucket",
 		}
 	}
-	f := &failure{code: exitUnavailable, what: "step " + r.Step + " does not work", do: r.Advice}
+	f := &failure{code: exitUnavailable, what: "step " + r.Step + " failed", do: r.Advice}
 	if r.Problem != "" {
 		f.what += ": " + r.Problem
 	}
 	if f.do == "" {
-		f.do = "look at the URL, at the credentials and what they permit"
+		f.do = "check the URL, the credentials and their permissions"
 	}
 	return f
 }

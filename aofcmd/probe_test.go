@@ -48,8 +48,9 @@ func TestAProbeThatFindsNoBucket(t *testing.T) {
 	c.fails(exitUsage, []string{`"s4" is not a known URL scheme`, "file:///directory or s3://bucket/prefix"},
 		"probe", "s4://b")
 	c.fails(exitUsage, []string{`unknown setting "regoin": did you mean "region"?`}, "probe", "s3://b?regoin=x")
-	c.fails(exitUsage, []string{"wants URL"}, "probe")
-	c.wantFailure(c.withKeys("probe", "s3://bucket/p?endpoint=http://127.0.0.1:1"), exitUnavailable, "the bucket gives no answer", "look at the host, the port, and http or https in the URL")
+	c.fails(exitUsage, []string{"requires URL"}, "probe")
+	c.wantFailure(c.withKeys("probe", "s3://bucket/p?endpoint=http://127.0.0.1:1"), exitUnavailable,
+		"the bucket does not respond", "check the scheme, host and port in the URL")
 }
 
 // Who tries a bucket of S3 for the first time has no credentials yet, and is told so, and
@@ -116,13 +117,14 @@ func TestWhatAServerRefusesIsSaidWithAdvice(t *testing.T) {
 			url := "s3://bucket/prefix?endpoint=" + server.URL
 			c := ten(t)
 			r := c.withKeys("probe", url)
-			c.wantFailure(r, exitUnavailable, "step write does not work", code, advice)
+			c.wantFailure(r, exitUnavailable, "step write failed", code, advice)
 			c.wantText(r.stdout, "write      no\n")
 			c.wantFailure(c.withKeys("upload", "--cold", url), exitUnavailable, "the bucket is not available", code, advice)
 			if r := c.withKeys("append", "orders", "--cold", url); r.code != exitDone {
 				t.Errorf("an append: %+v", r)
 			}
-			c.wantFailure(c.withKeys("restore", "--from", url, "--dir", filepath.Join(t.TempDir(), "r")), exitNotFound, "--from names the bucket")
+			c.wantFailure(c.withKeys("restore", "--from", url, "--dir", filepath.Join(t.TempDir(), "r")), exitNotFound,
+				"--from must include the prefix")
 		})
 	}
 }

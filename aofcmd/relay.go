@@ -23,7 +23,7 @@ import (
 // ranElsewhere is the exit code of a verb that another program ran, and that has said everything there is to say.
 type ranElsewhere struct{ code int }
 
-func (*ranElsewhere) Error() string { return "the verb ran in the program that has the store open" }
+func (*ranElsewhere) Error() string { return "the command ran in the program that has the store open" }
 
 // elsewhere runs the verb in the program that has the store open. If that runs no commands, or is ending, it returns locked, and nothing has happened.
 func (a *app) elsewhere(ctx context.Context, locked error) error {
@@ -144,15 +144,18 @@ func (r *relay) end(code int, err error) error {
 
 // lost says what is known of a verb of which nothing more is heard.
 func (r *relay) lost(err *aofhttp.LostError) error {
-	f := &failure{code: exitUnavailable, err: err, what: err.Error(), do: "what was printed is right, and may not be all: run the same command again"}
+	f := &failure{
+		code: exitUnavailable, err: err, what: err.Error(),
+		do: "the output is correct but may be incomplete: run the same command again",
+	}
 	switch {
 	case r.archive:
 		f.do = "there is no backup: run the same command again"
 	case r.writes:
-		f.do = "look what it did before you repeat it: `aof ls` and `aof info` show it"
+		f.do = "check the result with `aof ls` and `aof info` before you repeat it"
 	}
 	if r.news != "" {
-		f.what += ". The last that was heard is: " + r.news
+		f.what += ". Last progress: " + r.news
 	}
 	return f
 }
@@ -172,16 +175,16 @@ func (e *endError) Error() string { return e.why }
 func (e *endError) Is(target error) bool { return target == context.Canceled }
 
 // errEnds is why a verb ends when that program does.
-var errEnds = &endError{"the program that has the store open is ending", "when that has started again"}
+var errEnds = &endError{"the program that has the store open is shutting down", "after it has restarted"}
 
 // interruption is why the context of a command has ended, for the context of its verb.
 func interruption(ctx context.Context) error {
 	var refused *aofhttp.Problem
 	if errors.As(context.Cause(ctx), &refused) {
 		if refused.Kind == "not-leader" {
-			return &endError{refused.Detail, "at the other machine"}
+			return &endError{refused.Detail, "on the other machine"}
 		}
-		return &endError{refused.Detail, "with a token that is allowed this"}
+		return &endError{refused.Detail, "with a token that has this permission"}
 	}
 	return &signalError{syscall.SIGINT}
 }
@@ -243,7 +246,8 @@ func (a *app) limitsNamed() (s settings.Values, named bool) {
 // withOpen runs use on the store that this program serves. It stays open.
 func (a *app) withOpen(use func(*aof.Store) error) error {
 	if a.newBucket {
-		return usagef("give the program the new bucket and restart it. Then `aof upload --adopt` has it take that, also if it is empty", "a running program keeps its bucket")
+		return usagef("configure the new bucket and restart the program. Then run `aof upload --adopt`, "+
+			"even if the bucket is empty", "a running program cannot change its bucket")
 	}
 	if t := a.open.Turn(); a.writes && wire.RoleOf(&t) != wire.RoleLeads {
 		return notHere(t)
@@ -259,7 +263,7 @@ func (a *app) withOpen(use func(*aof.Store) error) error {
 func (a *app) noteUnused() {
 	for _, f := range a.flags.Given() {
 		if !a.unused && !(a.limits && f.Setting.IsLimit()) {
-			a.note("--%s has no effect: the program that has the store open has settings of its own", f.Setting.Flag())
+			a.note("--%s has no effect: the program that has the store open uses its own settings", f.Setting.Flag())
 		}
 	}
 	a.unused = true

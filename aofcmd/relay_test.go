@@ -155,7 +155,7 @@ func TestAVerbSaysWhatTheServerCannotChange(t *testing.T) {
 	if r := c.run("seal", "--hot-budget", "1GiB"); r.code != exitDone || !strings.Contains(r.stderr, "--hot-budget has no effect") {
 		t.Errorf("%+v", r)
 	}
-	c.fails(exitUsage, []string{"a running program keeps its bucket"}, "upload", "--new-bucket")
+	c.fails(exitUsage, []string{"a running program cannot change its bucket"}, "upload", "--new-bucket")
 	s.kill() // its socket stays
 	c.okPipe("y", "append", "orders")
 	if got := c.ok("cat", "orders"); got != "x\ny\n" {
@@ -175,7 +175,8 @@ func TestARunningProgramTakesANewBucket(t *testing.T) {
 	c.serve("--cold", next, "--upload-every", "none")
 	c.okPipe("b", "append", "orders")
 	c.fails(exitUnavailable, []string{"has no manifest", "`aof upload --adopt`"}, "upload")
-	c.fails(exitUsage, []string{"a running program keeps its bucket", "`aof upload --adopt`"}, "upload", "--new-bucket")
+	c.fails(exitUsage, []string{"a running program cannot change its bucket", "`aof upload --adopt`"}, "upload",
+		"--new-bucket")
 	c.ok("upload", "--adopt")
 	restored := newCLI(t)
 	restored.ok("restore", "--from", next)

@@ -42,7 +42,7 @@ func (a *app) connect(ctx context.Context, name string, waits bool) (_ *remote, 
 		o.MostWait, o.Logger = 0, slog.New(&s.outage)
 	}
 	if s.client, err = aofclient.New(address, o); err != nil { // the address has been checked
-		return nil, a.explainServer(&aofhttp.Problem{Kind: "token", Detail: "the token has a space or a line break in it"})
+		return nil, a.explainServer(&aofhttp.Problem{Kind: "token", Detail: "the token contains a space or a line break"})
 	}
 	err = s.promptly(ctx, "", func(ctx context.Context) (err error) {
 		s.terms, err = s.client.Terms(ctx, name)
@@ -117,7 +117,7 @@ func (s *remote) within(ctx context.Context, while time.Duration, name string, a
 	late := time.AfterFunc(while, end)
 	err := ask(within)
 	if !late.Stop() && err != nil && ctx.Err() == nil && !errors.Is(err, aof.ErrUnsettled) {
-		return awayError{s.explainServer(errors.New("it has not answered for " + while.Round(time.Second).String()))}
+		return awayError{s.explainServer(errors.New("it has not responded for " + while.Round(time.Second).String()))}
 	}
 	return s.explain(name, err)
 }
@@ -241,7 +241,7 @@ func (o *outage) Handle(_ context.Context, r slog.Record) error {
 	}
 	r.Attrs(func(at slog.Attr) bool {
 		if at.Key == "error" {
-			o.app.note("this goes on when %s answers again: %s", o.app.who(), plain(errors.New(at.Value.String())))
+			o.app.note("waiting for %s to respond again: %s", o.app.who(), plain(errors.New(at.Value.String())))
 		}
 		return true
 	})

@@ -148,16 +148,16 @@ func TestAppendAndCatNeedOnlyTheRoutes(t *testing.T) {
 	}{
 		{"append:orders", "2\n3\n", "append orders", exitDone, "2 records are durable, seq 2 to 3"},
 		{"append:orders", "", "append orders --json", exitDone, `"next":4`},
-		{"append:orders", "2\n", "append orders --expect-next 2", exitDamage, "look at the records from 2 on"}, // it may not find out what they are
-		{"append:orders,read:orders", "2\n", "append orders --expect-next 2", exitDamage, "is there already"},
+		{"append:orders", "2\n", "append orders --expect-next 2", exitDamage, "check the records from 2 on"}, // it may not find out what they are
+		{"append:orders,read:orders", "2\n", "append orders --expect-next 2", exitDamage, "is already present"},
 		{"read:orders", "", "append orders", exitUnavailable, `requires the permission "append"`},
 		{"append:*", "", "append web1", exitUnavailable, `requires the permission "create"`},
 		{"append:*", "", "append web1 --expect-next 2", exitNotFound, "there is no stream web1"},
 		{"append:*,create:*", "a\n", "append web1", exitDone, "1 record is durable"},
 		{"read:orders", "", "cat orders --to 2", exitDone, "1\n2\n"},
-		{"read:orders", "", "cat orders --last 0 --cursor", exitDone, "go on with --after"},
+		{"read:orders", "", "cat orders --last 0 --cursor", exitDone, "continue with --after"},
 		{"read:*", "", "cat * --last 2", exitDone, "orders\t3\nweb1\ta\n"},
-		{"read:*", "", "cat * --since 2999-01-01 --cursor", exitDone, "go on with --after"},
+		{"read:*", "", "cat * --since 2999-01-01 --cursor", exitDone, "continue with --after"},
 		{"read:orders,append:web1", "", "cat web*", exitNotFound, `there is no stream "web*"`},
 		{"read:orders", "", "cat orders missing", exitUnavailable, `requires the permission "read"`},
 	} {
@@ -171,14 +171,17 @@ func TestAppendAndCatNeedOnlyTheRoutes(t *testing.T) {
 // A batch whose answer was lost is sent again if it cannot be there twice. Otherwise the command that is named is refused if it is there.
 func TestAnAppendWhoseAnswerIsLost(t *testing.T) {
 	t.Parallel()
-	const named = "go on with the same input, which is refused if these records are there after all: `aof append orders --server URL --lock-wait 1m --skip 1 --expect-next "
+	const named = "continue with the same input, which fails safely if these records were appended after all: " +
+		"`aof append orders --server URL --lock-wait 1m --skip 1 --expect-next "
 	for name, row := range map[string]struct {
 		arrives, shared bool
 		says, holds     string
 	}{
 		"it has not arrived": {false, false, "", "0 1 2"},
 		"it has arrived":     {true, false, named + "3`", "0 1 2"},
-		"others append too":  {false, true, "from seq 4 on. If they are not there, go on with the same input: `aof append orders --server URL --lock-wait 1m --skip 1`. If they are: `aof append orders --server URL --lock-wait 1m --skip 2`", "0 1 x"},
+		"others append too": {false, true, "from seq 4 on. If they are absent, continue with the same input: " +
+			"`aof append orders --server URL --lock-wait 1m --skip 1`. If they are present: " +
+			"`aof append orders --server URL --lock-wait 1m --skip 2`", "0 1 x"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newProxied(t, ordersOf(t, nil, "0"), func(p *proxied, n int, w http.ResponseWriter, r *http.Request) bool {
@@ -212,7 +215,8 @@ func TestAnAppendInDoubtEnds(t *testing.T) {
 		return true
 	})
 	r := run(t, p.url, "append:orders", "1\n", "append", "orders", "--lock-wait", "0")
-	(&cli{t: t}).wantFailure(r, exitUnavailable, "was lost while records were on their way", "0 records are durable", "--expect-next 2`")
+	(&cli{t: t}).wantFailure(r, exitUnavailable, "disconnected while records were in flight", "0 records are durable",
+		"--expect-next 2`")
 }
 
 // Nothing is appended behind a gap, whether others append too or not.
@@ -230,7 +234,8 @@ func TestAnAppendStopsAtAStoreThatWentBack(t *testing.T) {
 		r := p.appendBits("append:orders", []bit{
 			{text: "1\n"}, {after: 2, before: func() { appendTo(t, first, "orders", others...) }, text: "2\n"}, {after: aof.Seq(3 + len(others)), text: "3\n"},
 		})
-		if r.code != exitDamage || r.stdout != "" || !strings.Contains(r.stderr, fmt.Sprintf("stream orders lacks record %d,", 3+len(others))) {
+		if r.code != exitDamage || r.stdout != "" || !strings.Contains(r.stderr,
+			fmt.Sprintf("stream orders no longer has record %d,", 3+len(others))) {
 			t.Errorf("%+v", r)
 		}
 		p.holds("orders", "0 1")
@@ -338,7 +343,7 @@ func TestAProxyThatTakesLittle(t *testing.T) {
 	if err := s.Run(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if said := s.said.String(); !strings.Contains(said, "413") || strings.Contains(said, "left out") {
+	if said := s.said.String(); !strings.Contains(said, "413") || strings.Contains(said, "skipped") {
 		t.Errorf("it said %s", said)
 	}
 	p.holds("web", strings.Join(strings.Fields(text), " "))
@@ -352,7 +357,7 @@ func TestARecordThatIsTooLongForAServer(t *testing.T) {
 	(&cli{t: t}).wantFailure(run(t, p.url, "append:orders", text, "append", "orders"), exitUsage, "line 3 is over the limit of 1 KiB", "2 records are durable")
 	c, s := p.follows("all", text)
 	c.sends(s)
-	c.wantText(s.said.String(), "left out a line of 2 KiB")
+	c.wantText(s.said.String(), "skipped a line of 2 KiB")
 	p.holds("web", "1 2 4")
 }
 
@@ -365,7 +370,7 @@ func TestAFollowerThatMayNotRead(t *testing.T) {
 	c.must(p.store.DeleteStream(t.Context(), "web"))
 	c.must(os.WriteFile(s.log, []byte("1\n2\n3\n"), 0o600))
 	c.sends(s)
-	c.wantText(s.said.String(), "was deleted since")
+	c.wantText(s.said.String(), "was deleted after")
 	p.holds("web", "3")
 }
 

@@ -47,7 +47,7 @@ func TestAChangeIsNoFailureBecauseItsReportCannotBeWritten(t *testing.T) {
 		{"seal", "1 file"},
 		{"retention set orders --max-records 9", "its own"},
 		{"retention run", "nothing is due"},
-		{"trim orders --before 3", "orders: 2 records removed, what is left: seq 3 to 12"},
+		{"trim orders --before 3", "orders: 2 records removed, leaving seq 3 to 12"},
 		{"upload --cold " + bucket, "the bucket now has everything"},
 		{"evict orders --cold " + bucket, "evict"},
 		{"hydrate orders --cold " + bucket, "hydrate"},
@@ -66,7 +66,7 @@ func TestAChangeIsNoFailureBecauseItsReportCannotBeWritten(t *testing.T) {
 		if r.code != exitDone {
 			t.Errorf("%s: exit code %d", row.args, r.code)
 		}
-		c.wantText(r.stderr, "aof: note: this is done, so do not repeat the command", "no space left on device", row.report)
+		c.wantText(r.stderr, "aof: note: the command succeeded, so do not repeat it", "no space left on device", row.report)
 	}
 	if r := c.leave("append", "orders"); r.code != exitDone || !strings.Contains(r.stderr, "orders: nothing to append") {
 		t.Errorf("without a reader: %+v", r)

@@ -31,49 +31,40 @@ func (a *app) restoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore --from URL",
 		Short: "Restore a store from its bucket",
-		Long: `Create a store in an empty directory from its bucket alone: all streams, each up to its
-last uploaded record. The records stay in the bucket and are read from there. aof.toml in
-the new directory names the bucket, unless there is such a file already. Other settings and
-the tokens of a server are not in the bucket: put aof.toml and tokens.toml back yourself.
+		Long: `Create a store in an empty directory from its bucket, with each stream up to its last uploaded
+record. URL is the old store's --cold setting: file:///directory or s3://bucket/prefix. Packs stay
+in the bucket and are read from there. restore writes the URL to aof.toml unless that file exists.
+Other settings and tokens are not in the bucket, so restore aof.toml and tokens.toml yourself.
 
-From then on the bucket belongs to the new store, and a program that still uses the old
-one stops uploading. So while a program is running, use --dry-run, which says what would
-be restored and changes nothing, or restore from a copy of the whole bucket.
+The new store takes ownership of the bucket, and the old one stops uploading. While the old one
+is in use, use --dry-run or restore from a copy of the bucket. If the bucket has a lease, restore
+waits for it to expire, and exits with 4 if the leader renews it. --force does not wait.
 
-The leader of a pair is protected. If the bucket has a lease, restore waits until it has run
-out, and exits with 4 if it is renewed meanwhile; --dry-run says so. --force does not wait.
+--if-needed is for init containers. It does nothing if the store exists or if the bucket is empty
+or has a lease, and it fails if the bucket is unreachable.
 
---if-needed is for an init container. It does nothing if the store exists, or if the bucket
-is empty or has a lease, and it fails if the bucket is unreachable.
+If objects are missing, nothing is restored unless you use --incomplete. Records that were damaged
+before their upload are listed, and the exit code is 1 unless they are marked as lost. Records that
+were never uploaded cannot be listed. If a restore is interrupted, run the same command again.
 
-URL is file:///directory or s3://bucket/prefix. If objects are missing from the bucket,
-nothing is restored, unless you ask for the rest with --incomplete, which names the records
-that they had. If a restore is interrupted, run the same command again; it starts over.
-
-If records before the last one of their stream are missing, because they were damaged before
-they were uploaded, restore names them, and the exit code is 1 unless they were given up.
-What was appended after the last upload is not known to the bucket, and not named.
-
-The newest records come from the tail of the bucket to the disk: from_tail counts them.
-With --json, last is the newest restored record of a stream, newest is its time, has is
--1 for an object that does not exist, and lost is how many decisions are lost because the
-newest catalog snapshot is:
+With --json, last and newest describe a stream's last restored record, and from_tail counts the
+records from the journal tail. has is -1 for a missing object. lost counts the metadata changes
+(decisions) that were lost with the newest snapshot:
   {"dir":"d","store":"ID","decisions":42,"lost":0,"epoch":65539,"packs":3,"bytes":4096,
-   "streams":[{"name":"s","id":1,"first":1,"last":9,"records":9,"bytes":512,
-   "newest":"TIME"}],
+   "streams":[{"name":"s","id":1,"first":1,"last":9,"records":9,"bytes":512,"newest":"TIME"}],
    "missing":[{"key":"packs/...","want":4096,"has":-1}],
    "lacks":[{"stream":"s","id":1,"first":4,"last":5,"file":"journal/...","given_up":false}],
    "from_tail":2,"unknown":0,"unknown_bytes":0}
 A dry run adds "leader":"logs-1" and "lease_renewed":true if that applies, and --if-needed
 adds "skipped":"WHY" if it did nothing.`,
 		Example: "  aof restore --from s3://backups/orders --dir ./orders\n  aof restore --from s3://backups/orders --dry-run\n  aof restore --from file:///mnt/bucket --dir ./orders --json",
-		Args:    arguments(0, 0, "no argument"),
+		Args:    arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if from == "" {
-				return usagef("for example: aof restore --from s3://bucket/prefix", "aof restore wants --from URL")
+				return usagef("for example: aof restore --from s3://bucket/prefix", "aof restore requires --from URL")
 			}
 			if force && ifNeeded {
-				return usagef("leave out one of them", "--force overrides a lease, and --if-needed leaves it alone")
+				return usagef("use only one of them", "--force and --if-needed cannot be used together")
 			}
 			if o.RespectLease = !force; ifNeeded && location.Check(from) == nil {
 				return restoreIfNeeded(cmd.Context(), a, from, o)
@@ -82,9 +73,10 @@ adds "skipped":"WHY" if it did nothing.`,
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "the bucket: file:///directory or s3://bucket/prefix")
-	cmd.Flags().BoolVar(&o.Incomplete, "incomplete", false, "restore the rest if objects are missing, or use the snapshot before the newest")
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only say what would be restored")
-	cmd.Flags().BoolVar(&force, "force", false, "take the bucket at once, even from a leader that renews its lease")
+	cmd.Flags().BoolVar(&o.Incomplete, "incomplete", false,
+		"restore the rest if objects are missing, using the previous snapshot if necessary")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only show what would be restored")
+	cmd.Flags().BoolVar(&force, "force", false, "claim the bucket immediately, even from an active leader")
 	cmd.Flags().BoolVar(&ifNeeded, "if-needed", false, "do nothing if the store exists, or the bucket is empty or leased")
 	return a.jsonFlag(cmd)
 }
@@ -157,9 +149,9 @@ func lackedText(w io.Writer, all []lackedRecords) {
 		}
 		switch {
 		case m.GivenUp:
-			what += ", and given up"
+			what += ", marked as lost"
 		case m.File != "":
-			what += ", and stood in " + m.File
+			what += ", formerly in " + m.File
 		}
 		fmt.Fprintln(w, what)
 	}
@@ -173,7 +165,7 @@ type missingObject struct {
 
 func (a *app) restore(ctx context.Context, from string, o *aof.RestoreOptions) error {
 	if err := location.Check(from); err != nil {
-		return usagef("--from is file:///directory or s3://bucket/prefix", "--from: %v", err)
+		return usagef("--from must be file:///directory or s3://bucket/prefix", "--from: %v", err)
 	}
 	if a.writes = !o.DryRun; a.writes {
 		if err := checkDir(a.dir, true); err != nil {
@@ -215,8 +207,9 @@ func (a *app) restore(ctx context.Context, from string, o *aof.RestoreOptions) e
 		return err
 	}
 	return &failure{
-		code: exitDamage, what: plural(open, "record is missing, which no object has", "records are missing, which no object has"),
-		do: "everything else is there. `aof mend BACKUP` takes these from a backup. If none has them, `aof mend --give-up` ends the warnings",
+		code: exitDamage, what: plural(open, "record is missing from the bucket", "records are missing from the bucket"),
+		do: "everything else is intact. `aof repair BACKUP` recovers them from a backup. If no backup has them, " +
+			"`aof repair --give-up` marks them as lost",
 	}
 }
 
@@ -224,8 +217,9 @@ func (a *app) restore(ctx context.Context, from string, o *aof.RestoreOptions) e
 func lackingFiles(dir string) string {
 	var lacks []string
 	for _, part := range [][2]string{
-		{settings.FileName, "the settings of the store that was lost. Without them, upload_every, retention_age and other limits no longer hold, and a server listens on this machine alone"},
-		{tokenfile.Name, "its tokens. Without them, a server refuses every client"},
+		{settings.FileName, "the old store's settings. Without them, upload_every, " +
+			"retention_age and other limits no longer apply, and a server listens only on this machine"},
+		{tokenfile.Name, "its tokens. Without them, a server rejects every client"},
 	} {
 		if _, err := os.Lstat(filepath.Join(dir, part[0])); errors.Is(err, fs.ErrNotExist) {
 			lacks = append(lacks, fmt.Sprintf("not in the bucket: %s, with %s\n", part[0], part[1]))
@@ -252,9 +246,10 @@ func nameBucketIn(dir string, url string) string {
 		err = errors.Join(err, giveLike(f, lock), f.Close())
 	}
 	if err != nil && !names(path, url) {
-		return fmt.Sprintf("the records stay in the bucket: name it with --cold, with AOF_COLD, or by %s in %s", strings.TrimSpace(line), path)
+		return fmt.Sprintf("the records stay in the bucket: set it with --cold, AOF_COLD, or %s in %s",
+			strings.TrimSpace(line), path)
 	}
-	return "the records stay in the bucket, which " + path + " names; a program names it in Options.Cold"
+	return "the records stay in the bucket, which is set in " + path + "; a Go program sets it in Options.Cold"
 }
 
 // names reports whether a file of settings names that bucket.
@@ -278,7 +273,7 @@ func (r restoreReport) text(a *app, w io.Writer) {
 	}
 	what := fmt.Sprintf("%s, %s in the bucket in %s", plural(len(r.Streams), "stream", "streams"), sizeCell(r.Bytes), plural(r.Packs, "pack", "packs"))
 	if r.FromTail > 0 {
-		what += ", and " + plural(r.FromTail, "record") + " in its tail"
+		what += ", and " + plural(r.FromTail, "record") + " in its journal tail"
 	}
 	if r.Dir == "" {
 		fmt.Fprintf(w, "%s would be restored; nothing was changed\n", what)
@@ -287,7 +282,8 @@ func (r restoreReport) text(a *app, w io.Writer) {
 	}
 	r.leaseText(w)
 	if r.Lost > 0 {
-		fmt.Fprintf(w, "the newest snapshot is lost: each stream is as it was before the last %s\n", plural(r.Lost, "decision"))
+		fmt.Fprintf(w, "the newest snapshot is lost: each stream is as it was before the last %s\n",
+			plural(r.Lost, "metadata change"))
 	}
 	packs := len(r.Missing)
 	if at := slices.IndexFunc(r.Missing, func(o missingObject) bool { return isTail(o.Key) }); at >= 0 {
@@ -295,12 +291,13 @@ func (r restoreReport) text(a *app, w io.Writer) {
 		fmt.Fprintf(w, "%s is missing or damaged: its records and all later ones are left out\n", r.Missing[at].Key)
 	}
 	if packs > 0 {
-		fmt.Fprintf(w, "%s is damage to whoever reads it\n",
-			plural(packs, "object is missing: what lay in it", "objects are missing: what lay in them"))
+		fmt.Fprintf(w, "%s cannot be read\n",
+			plural(packs, "object is missing: its records", "objects are missing: their records"))
 	}
 	lackedText(w, r.Lacks)
 	if r.Unknown > 0 {
-		fmt.Fprintf(w, "%s, %s: they are left alone\n", plural(r.Unknown, "object is not known", "objects are not known"), sizeCell(r.UnknownBytes))
+		fmt.Fprintf(w, "%s, %s: they are left untouched\n", plural(r.Unknown, "object is unknown", "objects are unknown"),
+			sizeCell(r.UnknownBytes))
 	}
 }
 
@@ -310,7 +307,8 @@ func isTail(key string) bool { return strings.HasPrefix(key, "tail/") }
 // missingText names objects that are missing, eight at most.
 func missingText(objects []aof.MissingObject) string {
 	const most = 8
-	s := plural(len(objects), "object that the store needs is missing from the bucket or has another size:", "objects that the store needs are missing from the bucket or have another size:")
+	s := plural(len(objects), "required object is missing from the bucket or has the wrong size:",
+		"required objects are missing from the bucket or have the wrong size:")
 	for _, o := range objects[:min(most, len(objects))] {
 		s += " " + o.Key
 	}
@@ -321,7 +319,7 @@ func missingText(objects []aof.MissingObject) string {
 }
 
 // wholeName is what to do where nothing is found.
-const wholeName = "--from names the bucket together with the prefix that the store was given"
+const wholeName = "--from must include the prefix that the store used"
 
 // restoreFailure gives advice where a restore came to nothing.
 func restoreFailure(err error) error {
@@ -333,19 +331,22 @@ func restoreFailure(err error) error {
 	case errors.As(err, &missing):
 		return &failure{code: exitDamage, what: missingText(missing.Objects), do: "put them back from a copy of the bucket, or restore the rest with --incomplete", err: err}
 	case errors.Is(err, aof.ErrFenced):
-		return advise(exitUnavailable, "another machine is using the bucket, and keeps it; "+joinInstead)
+		return advise(exitUnavailable, "another machine is using the bucket. "+joinInstead)
 	case errors.Is(err, aof.ErrNotFound):
 		return advise(exitNotFound, wholeName)
 	case errors.Is(err, aof.ErrInvalid):
-		return advise(exitUsage, "name the directory to restore into with --dir. One that does not exist is made")
+		return advise(exitUsage,
+			"choose the directory to restore into with --dir. A directory that does not exist is created")
 	case errors.Is(err, aof.ErrCorrupt):
-		return advise(exitDamage, "put the object back from a copy of the bucket, then run the same command again. If it is a snapshot, --incomplete takes the one before")
+		return advise(exitDamage, "put the object back from a copy of the bucket, then run the same command again. "+
+			"If it is a snapshot, --incomplete uses the previous one")
 	case errors.Is(err, syscall.ENOSPC):
-		return advise(exitIO, "free space on that disk or name a directory on another one with --dir, then run the same command again. It begins anew")
+		return advise(exitIO, "free space on that disk or choose another with --dir, then run the same command again")
 	case errors.Is(err, object.ErrDenied):
-		return advise(exitUnavailable, cmp.Or(object.Advice(err), "look at the name of the bucket, the credentials and what they permit"))
+		return advise(exitUnavailable,
+			cmp.Or(object.Advice(err), "check the bucket's name, the credentials and their permissions"))
 	case errors.Is(err, object.ErrUnavailable):
-		return advise(exitUnavailable, "run the same command again when the bucket answers")
+		return advise(exitUnavailable, "run the same command again when the bucket is reachable")
 	}
 	return err
 }

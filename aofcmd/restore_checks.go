@@ -46,9 +46,9 @@ func whyNoRestore(ctx context.Context, dir, from string) (string, error) {
 	switch head, err := readManifest(ctx, bucket); {
 	case errors.Is(err, cold.ErrDamaged), errors.Is(err, cold.ErrVersion): // the restore explains these
 	case err != nil && !errors.Is(err, cold.ErrNoHead):
-		return "", bucketFailure(unknown, err, "run the same command again when the bucket answers")
+		return "", bucketFailure(unknown, err, "run the same command again when the bucket is reachable")
 	case head.Lease.Length > 0:
-		return "the bucket has a lease, so `aof serve --lease` fetches the log by itself", nil
+		return "the bucket has a lease, so `aof serve --lease` fetches the log automatically", nil
 	case head.LastSeq() == 0:
 		return "the bucket " + settings.WithoutSecrets(from) + " is empty", nil
 	}
@@ -62,21 +62,21 @@ func noteLease(ctx context.Context, note noter, bucket object.Store, o *aof.Rest
 	case !o.RespectLease:
 		note("%s holds a lease. If it is alive, --force fences it and rolls back what it has not uploaded", held.Name)
 	case !o.DryRun:
-		note("waiting for the lease of %s (%v) to run out", held.Name, held.Length)
+		note("waiting for the lease of %s (%v) to expire", held.Name, held.Length)
 	}
 }
 
 // joinInstead is what to do about a bucket that has a live leader.
-const joinInstead = "to replace a machine of a pair, start `aof serve --lease` on an empty directory instead. " +
-	"--force restores anyway: it fences the leader, and rolls back what that has not uploaded"
+const joinInstead = "To replace a machine of a pair, start `aof serve --lease` on an empty directory instead. " +
+	"--force restores anyway: it fences the leader, and rolls back the records that are not uploaded"
 
 // leaseText describes the lease that a dry run has found.
 func (r restoreReport) leaseText(w io.Writer) {
 	switch {
 	case r.LeaseRenewed:
-		fmt.Fprintf(w, "a restore would be refused: %s leads and is renewing its lease\n%s\n", r.Leader, joinInstead)
+		fmt.Fprintf(w, "a restore would be refused: %s is the leader and is renewing its lease\n%s\n", r.Leader, joinInstead)
 	case r.Leader != "":
-		fmt.Fprintf(w, "%s holds a lease of %v, and was not seen to renew it: a restore would wait for it to run out, "+
+		fmt.Fprintf(w, "%s holds a lease of %v, and was not seen to renew it: a restore would wait for it to expire, "+
 			"and be refused if it is renewed\n", r.Leader, r.lease)
 	}
 }

@@ -13,7 +13,7 @@ func aLostDiskInAPair(o *onCall) {
 	leader := o.there()
 	leader.becomes(wire.RoleLeads)
 	leader.c.okPipe("1\n", "append", "orders", "--ack", "bucket")
-	o.wantText(o.types("aof restore --from $AOF_COLD --dry-run"), "would be refused", "there leads")
+	o.wantText(o.types("aof restore --from $AOF_COLD --dry-run"), "would be refused", "there is the leader")
 	o.quoted(o.ends(exitUnavailable, "aof restore --from $AOF_COLD --dir").stderr, "is renewing its lease")
 	o.wantText(o.ok("restore", "--if-needed", "--from", fileURL(o.bucket)), "has a lease")
 	o.fails(exitUsage, []string{"the same --lease"}, "serve", "--listen", "none")

@@ -95,7 +95,8 @@ func TestRestoreSaysWhatIsNotInTheBucket(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if said := c.ok("restore", "--from", url); strings.Contains(said, "not in the bucket") || !strings.Contains(said, "aof.toml names") {
+	if said := c.ok("restore", "--from", url); strings.Contains(said, "not in the bucket") || !strings.Contains(said,
+		"aof.toml; a Go program") {
 		t.Errorf("with both there, it says\n%s", said)
 	}
 }
@@ -109,11 +110,11 @@ func TestRestoreSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		code int
 		says string
 	}{
-		"no URL":       {[]string{"restore"}, exitUsage, "wants --from URL"},
-		"no URL at it": {[]string{"restore", "--from", "orders"}, exitUsage, "--from"},
-		"an argument":  {[]string{"restore", "x", "--from", url}, exitUsage, "no argument"},
-		"no head":      {[]string{"restore", "--from", fileURL(empty)}, exitNotFound, "prefix"},
-		"no directory": {[]string{"restore", "--from", fileURL(none)}, exitNotFound, "there is nothing at file://"},
+		"not a valid server URL": {[]string{"restore"}, exitUsage, "requires --from URL"},
+		"no URL at it":           {[]string{"restore", "--from", "orders"}, exitUsage, "--from"},
+		"an argument":            {[]string{"restore", "x", "--from", url}, exitUsage, "no argument"},
+		"no head":                {[]string{"restore", "--from", fileURL(empty)}, exitNotFound, "prefix"},
+		"no directory":           {[]string{"restore", "--from", fileURL(none)}, exitNotFound, "there is nothing at file://"},
 	} {
 		c := newCLI(t)
 		if r := c.run(row.args...); r.code != row.code || !strings.Contains(r.stderr, row.says) {
@@ -160,7 +161,8 @@ func TestARestoreOntoAFullDisk(t *testing.T) {
 		if code == exitDone {
 			break
 		}
-		if code != exitIO || !strings.Contains(says, "same command again. It begins anew") || strings.Contains(says, "trim") {
+		if code != exitIO || !strings.Contains(says,
+			"another with --dir, then run the same command again") || strings.Contains(says, "trim") {
 			t.Fatalf("%d bytes free: %d, %s", free, code, says)
 		}
 		if strings.Contains(says, "one of 2 files of ") {

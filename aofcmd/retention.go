@@ -16,43 +16,32 @@ import (
 	"github.com/aof2/aof/internal/settings"
 )
 
-const retentionLong = `Show and set how much streams keep, and trim what is beyond that.
+const retentionLong = `Show and set retention limits, and trim the records that exceed them.
 
-A stream has its own limits, which set gives it and which are stored with it, or else those
-of the settings retention_age, retention_bytes and retention_records. A limit is the
-minimum that is kept. Records are trimmed oldest first, only from sealed files, and in
-whole pieces: a piece is what one sealed file, or the segment cut from it, holds of the
-stream. none means no limit, and a stream with --keep-all keeps everything, whatever the
-settings are. append trims what is due while it runs; of the other verbs only run does.
-Beside aof serve the settings are those of the server, and limits that you name with plan or
-run hold for that command.
-
-  show [STREAM]  the limits that apply
-  plan           what would be trimmed now; reads no records and changes nothing
+  show [STREAM]  show the limits that apply
+  plan           show what would be trimmed now
   run            trim it; with --dry-run this is the same as plan
-  set STREAM     give a stream its own limits: exactly the flags given; or --keep-all, or
-                 --default to use those of the settings again. With --dry-run, only show
-                 which of its records that would trim, at once or as soon as their file is
-                 sealed, and which would be held
+  set STREAM     replace the stream's own limits with the given flags; with --dry-run, show
+                 which records that would trim (now or once their file is sealed) or hold
 
-If more than the share retention_share of all records with the same age limit becomes due
-at once, the clock may be wrong, or a limit that was just set, or the store was not used for a
-long time. Then they stay for now: plan marks those records as held, run reports them and exits
-with 1, and run --confirm trims them. In a backup, all that was there when it was made is held.
+A stream without its own limits uses the settings retention_age, retention_bytes and
+retention_records; none means no limit. A limit is the minimum that is kept, because a stream's
+records are trimmed one sealed file at a time, oldest first. A server and aof append apply
+retention while they run. If a server is running, its settings apply, unless you override them
+with flags for plan or run.
 
-With --json, show prints this, where 0 is no limit and own says whether the limits are the
-stream's own:
-  {"streams":[{"stream":"s","own":true,"max_age_seconds":604800,"max_bytes":0,
-   "max_records":0}]}
-plan and run print this, where held in a row says that its records stay, and the object
-held says why:
+Retention is held if more than retention_share of the records with the same age limit expire at
+once, because the clock or a new limit may be wrong. plan marks these records as held, run exits
+with 1, and run --confirm trims them. In a backup, all the original records are held.
+
+With --json, show and set print the limits, where 0 is no limit and own marks a stream's own:
+  {"streams":[{"stream":"s","own":true,"max_age_seconds":604800,"max_bytes":0,"max_records":0}]}
+set prints only the inner object. plan, run and set --dry-run print:
   {"time":"2026-01-08T00:00:00Z","expiries":[{"stream":"s","first":1,"last":60,
    "records":60,"bytes":18000,"newest":"2026-01-01T00:00:00Z","reason":"age",
    "held":false}],"records":60,"bytes":18000,"held":{"records":90,"bytes":27000,
    "of_records":100,"of_bytes":30000,"share":0.5}}
-run adds "freed":67108864, the disk space that was freed in bytes. set prints
-{"stream":"s","own":true,"max_age_seconds":604800,...} as in show, and with --dry-run the
-same as plan, for that stream.`
+run adds "freed":67108864, the disk space freed in bytes.`
 
 const retentionExample = `  aof retention set orders --max-age 30d --max-bytes 10GiB --dry-run
   aof retention set orders --max-age 30d --max-bytes 10GiB
@@ -75,7 +64,7 @@ func (a *app) retentionCommand() *cobra.Command {
 	f := &retentionFlags{}
 	cmd := &cobra.Command{
 		Use:     "retention show|plan|run|set [STREAM]",
-		Short:   "Show and set how much streams keep, and trim the rest",
+		Short:   "Show, set and apply retention limits",
 		Long:    retentionLong,
 		Example: retentionExample,
 		Args:    arguments(1, 2, "show|plan|run|set [STREAM]"),
@@ -89,9 +78,9 @@ func (a *app) retentionCommand() *cobra.Command {
 	cmd.Flags().Var(&f.age, "max-age", "set: the age at which records may be trimmed, such as 7d or 36h")
 	cmd.Flags().Var(&f.bytes, "max-bytes", "set: how many bytes are kept")
 	cmd.Flags().Var(&f.records, "max-records", "set: how many records are kept")
-	cmd.Flags().BoolVar(&f.keepAll, "keep-all", false, "set: keep everything, whatever the settings are")
-	cmd.Flags().BoolVar(&f.asStore, "default", false, "set: use the limits of the settings again")
-	cmd.Flags().BoolVar(&f.confirm, "confirm", false, "run: the clock is right; trim held records too")
+	cmd.Flags().BoolVar(&f.keepAll, "keep-all", false, "set: keep everything, regardless of the settings")
+	cmd.Flags().BoolVar(&f.asStore, "default", false, "set: use the store's default limits again")
+	cmd.Flags().BoolVar(&f.confirm, "confirm", false, "run: also trim held records, after you have checked the clock")
 	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "run, set: only show what would be trimmed")
 	return a.jsonFlag(a.changeFlags(cmd))
 }
@@ -143,28 +132,31 @@ func (f *countFlag) Set(text string) (err error) {
 // check refuses flags and arguments that the action has no use for, or that contradict
 // each other.
 func (f *retentionFlags) check(args []string) error {
-	const help = "`aof retention --help` shows what each action takes"
+	const help = "`aof retention --help` shows the flags of each action"
 	action := args[0]
 	limits := f.age.set || f.bytes.set || f.records.set
 	switch {
 	case !slices.Contains(retentionActions, action):
-		return usagef(human.Suggest("`aof retention %s`", action, retentionActions, help), "retention does not know %s", quoteName(action))
+		return usagef(human.Suggest("`aof retention %s`", action, retentionActions, help), "aof retention has no action %s",
+			quoteName(action))
 	case action == "set" && len(args) < 2:
-		return usagef("for example: aof retention set STREAM --max-age 7d", "aof retention set wants the name of a stream")
+		return usagef("for example: aof retention set STREAM --max-age 7d", "aof retention set requires a stream name")
 	case len(args) == 2 && action != "set" && action != "show":
-		return usagef("leave the name out: "+action+" is about all streams", "aof retention %s does not know what to do with %s", action, quoteName(args[1]))
+		return usagef("omit the name: "+action+" applies to all streams", "aof retention %s: unexpected argument %s",
+			action, quoteName(args[1]))
 	case action != "set" && (limits || f.keepAll || f.asStore):
-		return usagef(help, "--max-age, --max-bytes, --max-records, --keep-all and --default are for aof retention set")
+		return usagef(help,
+			"--max-age, --max-bytes, --max-records, --keep-all and --default work only with aof retention set")
 	case action != "run" && f.confirm:
-		return usagef(help, "--confirm is for aof retention run")
+		return usagef(help, "--confirm works only with aof retention run")
 	case action != "run" && action != "set" && f.dry:
-		return usagef(help, "--dry-run is for aof retention run and set")
+		return usagef(help, "--dry-run works only with aof retention run and set")
 	case f.dry && f.confirm:
-		return usagef("leave out one of them", "--dry-run trims nothing, and --confirm is there to trim")
+		return usagef("use only one of them", "--dry-run and --confirm cannot be used together")
 	case f.keepAll && f.asStore, limits && (f.keepAll || f.asStore):
-		return usagef("a stream has limits, or --keep-all, or --default", "these limits contradict each other")
+		return usagef("use only one of: limits, --keep-all or --default", "these limits contradict each other")
 	case action == "set" && !limits && !f.keepAll && !f.asStore:
-		return usagef("name a limit, or --keep-all, or --default", "aof retention set wants to know how much to keep")
+		return usagef("specify a limit, --keep-all or --default", "aof retention set requires a limit")
 	}
 	if action == "set" && !f.keepAll {
 		return cmp.Or(checkName(args[1]), spareReserved(args[1], false))
@@ -233,7 +225,7 @@ func (a *app) limitOptions(e *settings.Effective) *aof.Options {
 // noteLimits says whose limits are shown beside a program that cannot be asked for its own: they stand in no file.
 func (a *app) noteLimits(v *aof.View) {
 	if holder, running := v.Running(); running && a.open == nil {
-		a.note("a program is using this store (%s), and may have other limits: for streams without their own, these are the settings of this command", holder)
+		a.note("a program is using this store (%s) and may have other default limits than the ones shown here", holder)
 	}
 }
 
@@ -326,7 +318,7 @@ func (f *retentionFlags) limits() *aof.Retention {
 // noteUnlimited says what 0 means: whoever typed it may have wanted to keep nothing.
 func (f *retentionFlags) noteUnlimited(a *app) {
 	if l := f.limits(); l != nil && !f.keepAll && *l == (aof.Retention{}) {
-		a.note("0 is no limit: the stream keeps everything, as with --keep-all. `aof trim` removes records")
+		a.note("0 means no limit: the stream keeps everything, as with --keep-all. To remove records, use `aof trim`")
 	}
 }
 
@@ -373,6 +365,8 @@ func noteHeld(ctx context.Context, note noter, s *aof.Store, name string) {
 		}
 	}
 	if held > 0 {
-		note("%s older than that, more than are trimmed at once without being asked. If the limit is right, `aof retention run --confirm` trims them now. If not, set another one: they stay until a program has had the store open for as long as the limit", isAre(held, "record"))
+		note("%s older than that, too many to trim without confirmation. If the limit is correct, "+
+			"`aof retention run --confirm` trims them now. Otherwise change it: "+
+			"they stay until a program has had the store open for as long as the limit", isAre(held, "record"))
 	}
 }

@@ -41,7 +41,7 @@ func (a *app) reportRetention(p aof.RetentionPlan, whose, what string, freed *in
 			defer freedText(w, *freed, report.Records)
 		}
 		if len(report.Expiries) == 0 {
-			fmt.Fprintln(w, "nothing is due by "+whose+": records go a whole sealed file at a time, once these need none in it")
+			fmt.Fprintln(w, "nothing is due under "+whose+": records are trimmed one whole sealed file at a time")
 			return
 		}
 		rows := []string{"STREAM\t>FIRST\t>LAST\t>RECORDS\t>BYTES\tNEWEST\tREASON\tWHAT"}
@@ -55,7 +55,7 @@ func (a *app) reportRetention(p aof.RetentionPlan, whose, what string, freed *in
 		table(w, rows...)
 		fmt.Fprintf(w, "%s, %s, %s\n", plural(report.Records, "record"), sizeText(report.Bytes), what)
 		if h := report.Held; h != nil {
-			fmt.Fprintf(w, "held: %d of %s, %s of %s, became due by their age at once, more than a share of %.4g\n",
+			fmt.Fprintf(w, "held: %d of %s, %s of %s, expired at once, more than a share of %.4g\n",
 				h.Records, plural(h.OfRecords, "record"), sizeText(h.Bytes), sizeText(h.OfBytes), h.Share)
 		}
 	})
@@ -131,7 +131,7 @@ func (a *app) runRetention(ctx context.Context, s *aof.Store, confirmed bool) er
 		return err
 	}
 	return &failure{
-		code: exitDamage, what: "retention is held: more is due by its age at once than looks right, or this is a backup",
+		code: exitDamage, what: "retention is held: unusually many records expired at once, or this store is a backup",
 		do: "check the clock and what `aof retention plan` would trim, then run `aof retention run --confirm` with the same flags",
 	}
 }

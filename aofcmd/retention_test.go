@@ -33,7 +33,8 @@ func TestRetentionIsSetShownPlannedAndRun(t *testing.T) {
 	if got := show("show", "orders", "--retention-age", "7d", "--retention-bytes", "1GiB"); got != head+"orders settings 7d 1GiB none" {
 		t.Errorf("by the settings: %s", got)
 	}
-	if got := c.ok("retention", "plan"); !strings.HasPrefix(got, "nothing is due by the limits that `aof retention show` prints") {
+	if got := c.ok("retention", "plan"); !strings.HasPrefix(got,
+		"nothing is due under the limits that `aof retention show` prints") {
 		t.Errorf("without limits: %s", got)
 	}
 	if got := show("set", "orders", "--max-records", "15", "--max-age", "30d"); got != head+"orders its own 30d none 15" {
@@ -63,7 +64,8 @@ func TestRetentionIsSetShownPlannedAndRun(t *testing.T) {
 	if got.Time = want.Time; len(got.Expiries) != 1 || got.Expiries[0] != want.Expiries[0] || got.Records != want.Records {
 		t.Errorf("run: %+v, planned: %+v", got, want)
 	}
-	if got := c.ok("retention", "run"); !strings.HasPrefix(got, "nothing is due by the limits that `aof retention show` prints") {
+	if got := c.ok("retention", "run"); !strings.HasPrefix(got,
+		"nothing is due under the limits that `aof retention show` prints") {
 		t.Errorf("again: %s", got)
 	}
 	if info := decode[infoReport](t, c.ok("info", "orders", "--json")); info.First != 11 {
@@ -118,28 +120,28 @@ func TestRetentionIsRefusedWithAdvice(t *testing.T) {
 		text string
 		args []string
 	}{
-		{exitUsage, "aof retention wants show|plan|run|set [STREAM]", nil},
-		{exitUsage, "retention does not know plna", []string{"plna"}},
+		{exitUsage, "aof retention requires show|plan|run|set [STREAM]", nil},
+		{exitUsage, "retention has no action plna", []string{"plna"}},
 		{exitUsage, "`aof retention plan`", []string{"plna"}},
-		{exitUsage, "wants the name of a stream", []string{"set", "--keep-all"}},
-		{exitUsage, "wants to know how much to keep", []string{"set", "orders"}},
+		{exitUsage, "requires a stream name", []string{"set", "--keep-all"}},
+		{exitUsage, "requires a limit", []string{"set", "orders"}},
 		{exitUsage, "contradict", []string{"set", "orders", "--keep-all", "--max-age", "7d"}},
 		{exitUsage, "contradict", []string{"set", "orders", "--keep-all", "--default"}},
 		{exitUsage, "contradict", []string{"set", "orders", "--default", "--max-records", "7"}},
-		{exitUsage, "does not know what to do with orders", []string{"run", "orders"}},
-		{exitUsage, "does not know what to do with orders", []string{"plan", "orders"}},
-		{exitUsage, "are for aof retention set", []string{"run", "--max-age", "7d"}},
-		{exitUsage, "--confirm is for aof retention run", []string{"plan", "--confirm"}},
-		{exitUsage, "--dry-run is for aof retention run and set", []string{"show", "--dry-run"}},
-		{exitUsage, "--dry-run trims nothing", []string{"run", "--confirm", "--dry-run"}},
-		{exitUsage, "wants an age with its unit", []string{"set", "orders", "--max-age", "7"}},
-		{exitUsage, "wants an age with its unit", []string{"set", "orders", "--max-age=-7d"}},
+		{exitUsage, "unexpected argument orders", []string{"run", "orders"}},
+		{exitUsage, "unexpected argument orders", []string{"plan", "orders"}},
+		{exitUsage, "work only with aof retention set", []string{"run", "--max-age", "7d"}},
+		{exitUsage, "--confirm works only with aof retention run", []string{"plan", "--confirm"}},
+		{exitUsage, "--dry-run works only with aof retention run and set", []string{"show", "--dry-run"}},
+		{exitUsage, "--dry-run and --confirm cannot be used together", []string{"run", "--confirm", "--dry-run"}},
+		{exitUsage, "must be an age with its unit", []string{"set", "orders", "--max-age", "7"}},
+		{exitUsage, "must be an age with its unit", []string{"set", "orders", "--max-age=-7d"}},
 		{exitUsage, "below 292 years", []string{"set", "orders", "--max-age", "300000d"}},
-		{exitUsage, "wants a size", []string{"set", "orders", "--max-bytes=-1"}},
+		{exitUsage, "must be a size", []string{"set", "orders", "--max-bytes=-1"}},
 		{exitUsage, "below 8 EiB", []string{"set", "orders", "--max-bytes", "99999999TiB"}},
-		{exitUsage, "wants a whole number", []string{"set", "orders", "--max-records", "1.5"}},
-		{exitUsage, "wants a whole number", []string{"set", "orders", "--max-records", "99999999999999999999"}},
-		{exitUsage, "wants an age with its unit", []string{"plan", "--retention-age", "week"}},
+		{exitUsage, "must be a whole number", []string{"set", "orders", "--max-records", "1.5"}},
+		{exitUsage, "must be a whole number", []string{"set", "orders", "--max-records", "99999999999999999999"}},
+		{exitUsage, "must be an age with its unit", []string{"plan", "--retention-age", "week"}},
 		{exitUsage, "must be a share up to 1", []string{"plan", "--retention-share", "2"}},
 		{exitUsage, "the stream name is empty", []string{"set", "", "--keep-all"}},
 		{exitNotFound, "there is no stream nobody", []string{"set", "nobody", "--keep-all"}},
@@ -192,7 +194,8 @@ func TestBesideAProgramItIsSaidWhoseLimitsAreShown(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, action := range []string{"show", "plan"} {
-		if r := c.run("retention", action); r.code != exitDone || !strings.Contains(r.stderr, "may have other limits: ") {
+		if r := c.run("retention", action); r.code != exitDone || !strings.Contains(r.stderr,
+			"may have other default limits ") {
 			t.Errorf("%s: %+v", action, r)
 		}
 	}
@@ -206,7 +209,8 @@ func TestALimitOfNothingIsSaidToKeepEverything(t *testing.T) {
 	t.Parallel()
 	c := ten(t)
 	for _, args := range [][]string{{"--dry-run"}, nil} {
-		if r := c.run(append([]string{"retention", "set", "orders", "--max-age", "0"}, args...)...); r.code != exitDone || !strings.Contains(r.stderr, "0 is no limit: the stream keeps everything") {
+		if r := c.run(append([]string{"retention", "set", "orders", "--max-age", "0"},
+			args...)...); r.code != exitDone || !strings.Contains(r.stderr, "0 means no limit: the stream keeps everything") {
 			t.Errorf("%q: %+v", args, r)
 		}
 	}
@@ -222,7 +226,7 @@ func TestADryRunRemovesNothing(t *testing.T) {
 	c := newCLI(t)
 	c.okPipe("one\ntwo\nthree\n", "append", "orders")
 	for _, row := range []struct{ args, want string }{
-		{"trim orders --before 3 --dry-run", "orders: 2 records would be removed (seq 1 to 2), and left: seq 3\n"},
+		{"trim orders --before 3 --dry-run", "orders: 2 records would be removed (seq 1 to 2), leaving seq 3\n"},
 		{"trim orders --before 4 --dry-run --json", `{"stream":"orders","removed":3,"first":4,"next":4,"freed":0,"dry_run":true}` + "\n"},
 		{"rm orders --dry-run", "orders: would be deleted with 3 records\n"},
 		{"rm orders --dry-run --json", `{"stream":"orders","id":1,"removed":3,"freed":0,"dry_run":true}` + "\n"},

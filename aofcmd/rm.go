@@ -17,14 +17,11 @@ func (a *app) rmCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm STREAM",
 		Short: "Delete a stream with all its records",
-		Long: `Delete a stream with all its records, for good. A stream created later under the same name
-is a new one and begins with seq 1. rm waits until the space of all files that hold no
-other records is free; the file that is being appended to stays. With --dry-run, it only says
-how many records that would be. On a terminal, it says so too, and asks before it deletes
-them; --yes is the answer for those who know.
+		Long: `Permanently delete a stream and its records. A stream created later with the same name starts at
+sequence number 1. rm waits until the files with no other records are freed, except for the open
+journal file. On a terminal, it asks for confirmation unless you use --yes.
 
-With --json, id is the number of the stream, by which aof forget knows it, and freed is the
-disk space that was freed, in bytes:
+With --json, id is the stream's ID for aof forget, and freed is the disk space freed in bytes:
   {"stream":"s","id":3,"removed":10,"freed":67108864}
   {"stream":"s","id":3,"removed":10,"freed":0,"dry_run":true}`,
 		Example: "  aof rm orders --dry-run\n  aof rm orders\n  aof rm -- '-odd name'",
@@ -46,7 +43,7 @@ disk space that was freed, in bytes:
 			return a.withStore(cmd.Context(), false, func(s *aof.Store) error { return a.rm(cmd.Context(), s, args[0]) })
 		},
 	}
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say how many records would be deleted")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show how many records would be deleted")
 	yesFlag(cmd, &yes)
 	forceFlag(cmd, &force)
 	return a.jsonFlag(a.changeFlags(cmd))
@@ -83,7 +80,7 @@ func (a *app) rm(ctx context.Context, s *aof.Store, name string) error {
 	}
 	freed, late := reclaim(ctx, s, room)
 	return errors.Join(late, a.report(rmReport{Stream: name, ID: info.ID, Removed: info.Records(), Freed: freed}, func(w io.Writer) {
-		fmt.Fprintf(w, "%s: deleted with %s; it was stream %d\n", quoteName(name), plural(info.Records(), "record"), info.ID)
+		fmt.Fprintf(w, "%s: deleted with %s; its ID was %d\n", quoteName(name), plural(info.Records(), "record"), info.ID)
 		freedText(w, freed, info.Records())
 	}))
 }

@@ -19,7 +19,10 @@ func taken(s *aof.Store) int64 {
 // less than before.
 func reclaim(ctx context.Context, s *aof.Store, before int64) (freed int64, err error) {
 	if err = s.Reclaim(ctx); err != nil {
-		err = &stoppedError{far: "the records are removed, but not all of their space is free yet", do: "the next `aof trim` or `aof rm` continues with that, whatever it removes", err: err}
+		err = &stoppedError{
+			far: "the records are removed, but not all of their space is free yet",
+			do:  "the next `aof trim` or `aof rm` frees the rest", err: err,
+		}
 	}
 	return max(0, before-taken(s)), err
 }
@@ -30,7 +33,8 @@ func freedText(w io.Writer, freed int64, removed uint64) {
 	case freed > 0:
 		fmt.Fprintf(w, "%s of disk space freed\n", sizeText(freed))
 	case removed > 0:
-		fmt.Fprintln(w, "no disk space was freed yet: the files with these records are still needed, or new ones took the space")
+		fmt.Fprintln(w,
+			"no disk space was freed yet: the files with these records are still needed, or new files have used the space")
 	}
 }
 
@@ -57,9 +61,9 @@ func noteWait(note noter, s *aof.Store) {
 	if st.WouldBlock[aof.BlockAdmission] == 0 {
 		return
 	}
-	do := "free space on that disk, or end this and trim streams"
+	do := "free space on that disk, or stop this command and trim streams"
 	if st.HotBudget > 0 {
-		do = "end this, and trim streams or raise hot_budget"
+		do = "stop this command, and trim streams or raise hot_budget"
 	}
-	note("the store is full, and the records wait for room: %s", do)
+	note("the store is full, so appends are waiting for space: %s", do)
 }

@@ -45,7 +45,8 @@ func TestAnAppendThatWaitsForRoomSaysSo(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := bufio.NewScanner(stderr)
-	if lines.Scan(); !strings.Contains(lines.Text(), "wait for room: end this, and trim streams or raise hot_budget") {
+	if lines.Scan(); !strings.Contains(lines.Text(),
+		"waiting for space: stop this command, and trim streams or raise hot_budget") {
 		t.Errorf("it says %q", lines.Text())
 	}
 	_ = cmd.Process.Signal(os.Interrupt)

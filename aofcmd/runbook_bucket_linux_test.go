@@ -50,7 +50,7 @@ func fewAppends(o *onCall) {
 	o.uses("bucket/orders")
 	o.begin()
 	o.appends("orders", "1\n2\n")
-	o.quoted(o.types("aof info"), "only here")
+	o.quoted(o.types("aof info"), "backlog")
 	o.onlyHere(2)
 	o.types("aof upload")
 	o.onlyHere(0)

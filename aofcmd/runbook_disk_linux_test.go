@@ -209,7 +209,7 @@ func aUsedBudget(o *onCall) {
 	fill()
 	o.quoted(o.types("aof info"), "to upload")
 	o.puts("4GiB", "768KiB")
-	o.quoted(o.types("AOF_HOT_BUDGET"), "room", "pins")
+	o.quoted(o.types("AOF_HOT_BUDGET"), "space", "pins")
 	o.types("aof retention run --retention-age 7d --dry-run")
 	o.finds("full")
 	o.types("aof retention run --retention-age 7d --confirm")

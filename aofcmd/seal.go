@@ -14,15 +14,14 @@ import (
 func (a *app) sealCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "seal",
-		Short: "Seal the open journal file and all files before it",
-		Long: `Start a new journal file, and seal all files before it. A sealed file has an index and
-checksums and never changes again. Files are sealed automatically when they are full; use
-this verb to do it at a moment of your choice, for instance before you copy the store.
+		Short: "Seal the open journal file and all earlier ones",
+		Long: `Start a new journal file and seal all earlier ones. A sealed file has an index and checksums, and
+never changes. Files are sealed automatically when they are full; this command does it now.
 
-With --json, a file is described as segments prints it:
+With --json, each file is described as in aof segments:
   {"sealed":[{"id":1,"path":"...","state":"sealed",...}],"seconds":0.01}`,
 		Example: "  aof seal\n  aof seal --json",
-		Args:    arguments(0, 0, "no argument"),
+		Args:    arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a.writes = true
 			return a.withStore(cmd.Context(), false, func(s *aof.Store) error { return a.seal(cmd.Context(), s) })

@@ -14,39 +14,27 @@ import (
 func (a *app) segmentsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "segments [STREAM]",
-		Short: "Show where the bytes are: all files and packs, or those of one stream",
-		Long: `Show every file of the store: its tier, its state, its size, the disk space it takes, and
-what it holds. segments takes no lock and shows the state at the moment it starts.
+		Short: "List the journal files and packs of the store or of a stream",
+		Long: `Show the tier, state, size and contents of every file in the store, or of those with records of
+STREAM. SIZE is the file size, DATA the uncompressed size of its contents, and OBJECT the key of a
+pack in the bucket. segments takes no lock and does not contact the bucket. The states are:
 
-Journal files (hot) are prepared (empty and ready), open (receives records), rolled
-(complete), sealed (immutable) or missing. Packs (warm) hold the records of sealed files,
-compressed. They are in one of these states: copy (the journal file it was cut from still
-exists), packed (nothing else on the disk has these records), dead (nothing in it can be
-read any more, so it will be removed) or missing. If the store has a bucket, OBJECT is the
-key of the pack there. A pack that is only there has the tier cold and the state evicted.
-The bucket is not asked. SIZE is the size of the file, and DATA the size of what it holds,
-for a pack before compression.
+  journal files  prepared (empty), open (being written), rolled (complete), sealed, missing
+  packs          copy (its journal file still exists), packed (the only local copy), evicted
+                 (only in the bucket), dead (all records deleted or trimmed), missing
+  other files    free (recycled), snapshot, spare (reserved for the next snapshot), current
+                 (start of the journal), lock, settings, note (state for the next run), leftover
+                 (from an interrupted write), stray (an unrecorded pack), directory, foreign
 
-Other files are free (recycled, to be prepared again), snapshot, spare (room for the next
-snapshot), current (where the journal begins), lock, settings, note (for the next program
-that opens the store), leftover (from an attempt to prepare a file or to write a pack),
-stray (a pack that was never recorded and will be replaced), directory, or foreign (not part
-of the store). The total of all but the cold ones is what the directory takes.
-
-With STREAM, show only the files that hold records of that stream, and which records.
-Those in a pack of state copy are in a journal file as well.
-
-With --json, path is absent if a pack is only in the bucket, and key if it is not there.
-runs says which records of which stream are in the file, live_bytes is the part of
-data_bytes that can still be read, and file in a pack is the id of the journal file it was
-cut from. With STREAM, stream is present, and others and the totals are absent:
+With --json, path is absent for a pack that is only in the bucket, and key for one that is not
+uploaded. runs lists the records of each stream, live_bytes is the readable part of data_bytes,
+and file is the ID of a pack's journal file. With STREAM, others and the totals are absent:
   {"dir":"d","snapshot":false,"stream":"s","packs":[{"id":1,
    "path":"warm/0000000000000001.pack.zst","tier":"warm","state":"packed",
    "key":"packs/0000000000000001-0000000000000001.pack.zst","file":1,
    "bytes":9000,"data_bytes":50000,"live_bytes":40000,"disk_bytes":12288,
    "runs":[...]}],"files":[{"id":1,"path":"journal/0000000000000002.aof",
-   "tier":"hot","state":"open","bytes":67108864,"data_bytes":4280,
-   "disk_bytes":67108864,
+   "tier":"hot","state":"open","bytes":67108864,"data_bytes":4280,"disk_bytes":67108864,
    "runs":[{"stream":"s","id":1,"first":1,"last":2,"bytes":96}]}],
    "others":[{"path":"journal/current","state":"current","bytes":8192,
    "disk_bytes":8192}],"total_bytes":67117056,"total_disk_bytes":67117056}`,
@@ -175,8 +163,8 @@ func (r *segmentsReport) text(w io.Writer) {
 	if r.Bytes == 0 { // a bucket has no directory to sum up
 		return
 	}
-	fmt.Fprintf(w, "%s holding %s; with %s and %s, %s in all, which take %s on the disk\n",
-		plural(len(r.Files), "file of the journal", "files of the journal"), sizeText(data), plural(len(r.Packs), "pack"),
+	fmt.Fprintf(w, "%s holding %s; with %s and %s, %s in total, using %s on the disk\n",
+		plural(len(r.Files), "journal file", "journal files"), sizeText(data), plural(len(r.Packs), "pack"),
 		plural(len(r.Others), "other"), sizeText(r.Bytes), sizeText(r.DiskBytes))
 }
 
@@ -231,7 +219,7 @@ func streamFilesTable(w io.Writer, packs []packReport, files []fileReport) {
 		add(f.Path, f.Tier, f.State, f.Runs)
 	}
 	if len(rows) == 1 {
-		fmt.Fprintln(w, "no file holds records of it")
+		fmt.Fprintln(w, "no file holds records of this stream")
 		return
 	}
 	table(w, rows...)

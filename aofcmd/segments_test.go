@@ -123,7 +123,8 @@ func TestSegmentsAddUpToWhatTheDirectoryTakes(t *testing.T) {
 		}
 	}
 	text := c.ok2("segments")
-	if want := "which take " + sizeText(disk) + " on the disk\n"; !strings.HasSuffix(text, want) || strings.Count(text, "\n") != 2+min(1, len(report.Packs))+len(report.Packs)+len(report.Files)+len(report.Others) {
+	if want := "using " + sizeText(disk) + " on the disk\n"; !strings.HasSuffix(text, want) || strings.Count(text,
+		"\n") != 2+min(1, len(report.Packs))+len(report.Packs)+len(report.Files)+len(report.Others) {
 		t.Errorf("want %q at the end of:\n%s", want, text)
 	}
 }

@@ -15,30 +15,27 @@ import (
 	"github.com/aof2/aof/internal/wire"
 )
 
-const sendHelp = `Send the streams of the store to the aof serve at URL: each record once, in order, with its
-headers and event time, and commits whole. Without STREAM, all streams are sent, also later
-ones. A STREAM that ends in * stands for all that begin so. For a pair, URL is both, with a
-comma between them.
+const sendHelp = `Forward the store's records to the server at URL (URL,URL for a pair). Each record arrives once
+and in order, with its headers and event time, and commits stay atomic. Without STREAM, all
+current and future streams are sent. A name that ends in * matches a prefix.
 
-send goes on until it is ended, and waits for a server that is away. With --once, it ends
-when the server has all that was there at the start, in its bucket if it has one. It takes
-no lock: a program can have the store open, or start and end meanwhile. It may be killed at
-any moment, because the server knows how far it has come.
+send runs until it is stopped, and retries while the server is unreachable. With --once, it exits
+when the server (and its bucket, if any) has all the records that existed at the start. It takes
+no lock, and is safe to kill at any time, because the server tracks the progress.
 
-The secret of a token is in AOF_TOKEN, or in the file that --token-file names. The token
-needs the rights append and create for the names at the server. For a certificate of your
-own, SSL_CERT_FILE names the file of the authority.
+The token comes from AOF_TOKEN or --token-file, and needs the append and create permissions on
+the server. For a private certificate authority, set SSL_CERT_FILE.
 
-From the first start on, retention keeps the records that the server does not have, also
-while send does not run. If the store gets full, appends fail. --stop ends that for one URL,
-and ends a send that is running. aof info shows the URLs, and how far each has come.
+After the first run, retention keeps unsent records even while send is not running, so the store
+can fill up and reject appends. --stop releases them and stops any send to that URL. aof info
+shows the progress for each URL.
 
-The exit code is 4 if the server refuses the token or is too old, and 2 if it is the store
-itself. With --once, it is also 4 if the server or its bucket cannot be reached, and not 0
-if a stream could not be sent. Gaps and parted histories are notes: sending goes on.
+The exit code is 4 if the server rejects the token or is too old, and 2 if it serves this same
+store. With --once, it is also 4 if the server or its bucket is unreachable, and non-zero if a
+stream could not be sent. Gaps and diverged histories are reported, but do not stop the command.
 
-With --json, the report at the end counts what this command has sent. gaps and parted are
-as in aof info. --stop reports the records that retention no longer keeps:
+With --json, the final report counts what this run sent; gaps and parted are as in aof info.
+--stop reports the number of unsent records that it released:
   {"server":"https://centre","records":2,"bytes":90,"seconds":0.2,
    "gaps":[{"stream":"s","first":1,"last":9}],
    "parted":[{"stream":"s","after":20,"into":"s@1a2b3c4d"}]}
@@ -52,7 +49,7 @@ func sendCommand(a *app) *cobra.Command {
 	s, stop := &sender{app: a, told: map[string]bool{}}, false
 	cmd := a.jsonFlag(a.settingFlags(&cobra.Command{
 		Use:     "send URL [STREAM...]",
-		Short:   "Send the store's records to a server, whenever that can be reached",
+		Short:   "Forward records to a server whenever it is reachable",
 		Long:    sendHelp,
 		Example: sendExample,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -73,17 +70,17 @@ func sendCommand(a *app) *cobra.Command {
 			}
 			if len(args) > 1 || s.once || cmd.Flags().Changed("prefix") {
 				return usagef("for example: aof send --stop https://centre.example:4637",
-					"--stop takes nothing but the URL, and is for all streams")
+					"--stop accepts only the URL, and applies to all streams")
 			}
 			a.writes = true
 			return a.withView(cmd.Context(), func(v *aof.View) error { return stopSending(a, v, args[0], s.url) })
 		},
 	}, bucketSetting))
-	cmd.Flags().StringVar(&s.options.Prefix, "prefix", "", "put `TEXT` before the name of each stream at the server")
+	cmd.Flags().StringVar(&s.options.Prefix, "prefix", "", "prefix each stream name on the server with `TEXT`")
 	cmd.Flags().StringVar(&s.options.Name, "name", "", "the `NAME` under which the server lists this store; "+
-		"the default is that of the machine")
-	cmd.Flags().BoolVar(&s.once, "once", false, "end when all is sent, or when the server cannot be reached")
-	cmd.Flags().BoolVar(&stop, "stop", false, "send no more to URL, and let retention trim what it does not have")
+		"the default is the host name")
+	cmd.Flags().BoolVar(&s.once, "once", false, "exit when everything is sent, or when the server is unreachable")
+	cmd.Flags().BoolVar(&stop, "stop", false, "stop sending to URL, and let retention trim unsent records")
 	return cmd
 }
 
@@ -92,7 +89,8 @@ const mostSendArguments = 1000
 // choose checks the command line, and fills in the options that follow from it.
 func (s *sender) choose(names []string) error {
 	if !strings.Contains(s.url, "://") {
-		return usagef("for example: aof send https://centre.example:4637 sales", "%s is no URL of a server", quoteName(s.url))
+		return usagef("for example: aof send https://centre.example:4637 sales", "%s is not a valid server URL",
+			quoteName(s.url))
 	}
 	s.far = &app{env: s.app.env, tokenFile: s.app.tokenFile}
 	if err := parseServers(s.far, s.url); err != nil {
@@ -109,7 +107,7 @@ func (s *sender) choose(names []string) error {
 	}
 	if s.options.Prefix != "" {
 		if err := checkName(s.options.Prefix + "s"); err != nil {
-			return usagef("for example: --prefix till-7/", "no name of a stream can begin with %s", quoteName(s.options.Prefix))
+			return usagef("for example: --prefix till-7/", "a stream name cannot begin with %s", quoteName(s.options.Prefix))
 		}
 	}
 	if s.options.Name == "" {
@@ -122,13 +120,13 @@ func (s *sender) choose(names []string) error {
 func (s *sender) greet(v *aof.View) error {
 	for _, name := range s.options.Names {
 		if _, err := v.Stream(name); err != nil && !strings.HasSuffix(name, "*") {
-			s.app.note("there is no stream %s yet; it is sent once there is", quoteName(name))
+			s.app.note("there is no stream %s yet; it will be sent once it exists", quoteName(name))
 		}
 	}
 	servers, err := v.Sending().Servers()
 	for _, other := range servers {
 		if other.Server != s.url && other.Reached.IsZero() {
-			s.app.note("the store also keeps records for %s, which has never answered. If that URL is wrong: `%s`",
+			s.app.note("the store also keeps records for %s, which has never responded. If that URL is wrong, run `%s`",
 				quoteName(other.Server), commandFor("send --stop", other.Server))
 		}
 	}
@@ -155,16 +153,16 @@ func stopSending(a *app, v *aof.View, spellings ...string) error {
 			return err
 		}
 		return a.report(stopReport{to.Server, to.Unsent}, func(w io.Writer) {
-			fmt.Fprintf(w, "the store sends no more to %s", quoteName(to.Server))
+			fmt.Fprintf(w, "the store no longer sends to %s", quoteName(to.Server))
 			if to.Unsent > 0 {
-				fmt.Fprintf(w, "; %s not there, and retention may trim them now", isAre(to.Unsent, "record"))
+				fmt.Fprintf(w, "; %s unsent, and retention may now trim them", isAre(to.Unsent, "record"))
 			}
 			fmt.Fprintln(w)
 		})
 	}
-	do := "nothing has to be done: it sends nowhere"
+	do := "there is nothing to stop: it has no destinations"
 	if len(known) > 0 {
-		do = "name one that it sends to: " + quoteNames(known)
+		do = "use one of its destinations: " + quoteNames(known)
 	}
 	what := fmt.Sprintf("the store in %s does not send to %s", a.dir, quoteName(spellings[0]))
 	return &failure{code: exitNotFound, what: what, do: do, err: aof.ErrNotFound}

@@ -15,7 +15,8 @@ import (
 
 // forceFlag adds the flag that overrides spareReserved.
 func forceFlag(cmd *cobra.Command, force *bool) {
-	cmd.Flags().BoolVar(force, "force", false, "do it to "+aof.SendersStream+" too, although senders then repeat records")
+	cmd.Flags().BoolVar(force, "force", false,
+		"allow this for "+aof.SendersStream+", even though senders will then repeat records")
 }
 
 // spareReserved refuses to remove records of a reserved stream without --force. A script that trims each stream of aof
@@ -24,8 +25,8 @@ func spareReserved(name string, force bool) error {
 	if !aof.IsReservedStream(name) || force {
 		return nil
 	}
-	return usagef("leave it out: the server trims it by itself. If it is damaged, or no store sends any more, "+
-		"`aof trim` and `aof rm` take --force", "%s", wire.WhyReserved(name))
+	return usagef("omit it: the server trims it automatically. If it is damaged, or there are no more senders, "+
+		"use `aof trim` or `aof rm` with --force", "%s", wire.WhyReserved(name))
 }
 
 // spareReservedByID is spareReserved for a stream that is given by its number.
@@ -41,7 +42,7 @@ func spareReservedByID(streams iter.Seq2[string, aof.StreamInfo], id uint32) err
 // checkAppendedName is checkName for a stream that gets records.
 func checkAppendedName(name string) error {
 	if aof.IsReservedStream(name) {
-		return usagef("nothing was appended: name another stream", "%s", wire.WhyReserved(name))
+		return usagef("nothing was appended: use another stream", "%s", wire.WhyReserved(name))
 	}
 	return checkName(name)
 }
@@ -53,7 +54,7 @@ func unsentText(g *aof.Sending, name string, first, last aof.Seq) string {
 	for _, to := range servers {
 		for _, s := range to.Streams {
 			if from := max(first, s.Sent+1); s.Stream == name && from <= last {
-				fmt.Fprintf(&text, "%s not sent to %s yet, and would never be: %s\n",
+				fmt.Fprintf(&text, "%s not sent to %s yet, and would never be sent: %s\n",
 					isAre(uint64(last-from+1), "record"), quoteName(to.Server), seqRange(from, last))
 			}
 		}

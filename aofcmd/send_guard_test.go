@@ -45,6 +45,7 @@ func TestAPlanNamesTheRecordsThatAreNotSent(t *testing.T) {
 	if plan := s.ok("trim", "sales", "--before", "3", "--dry-run"); strings.Contains(plan, "not sent") {
 		t.Errorf("records that are sent: %s", plan)
 	}
-	s.wantText(s.ok("trim", "sales", "--before", "4", "--dry-run"), "1 record is not sent to "+s.centre.URL, "be: seq 3")
-	s.wantText(s.ok("rm", "sales", "--dry-run"), "2 records are not sent", "be: seq 3 to 4")
+	s.wantText(s.ok("trim", "sales", "--before", "4", "--dry-run"), "1 record is not sent to "+s.centre.URL,
+		"be sent: seq 3")
+	s.wantText(s.ok("rm", "sales", "--dry-run"), "2 records are not sent", "be sent: seq 3 to 4")
 }

@@ -29,7 +29,7 @@ const (
 var sendWait = 10 * time.Second
 
 // errSendStopped ends the verb after somebody has run it with --stop.
-var errSendStopped = errors.New("the store sends no more")
+var errSendStopped = errors.New("sending was stopped")
 
 // sender is one run of the verb send.
 type sender struct {
@@ -88,9 +88,9 @@ func (s *sender) run(ctx context.Context, names []string) error {
 	all := "; it has everything"
 	switch {
 	case errors.Is(err, errSendStopped):
-		all = "; somebody has stopped that with `aof send --stop`"
+		all = "; sending was stopped with `aof send --stop`"
 	case err != nil && (ctx.Err() != nil || s.report.Records > 0):
-		return &stoppedError{far: s.report.far(), do: "the same command goes on from there", err: err}
+		return &stoppedError{far: s.report.far(), do: "run the same command again to continue", err: err}
 	case err != nil:
 		return err
 	}
@@ -218,10 +218,10 @@ func (s *sender) explain(err error) error {
 	answer, answered := errors.AsType[*aofclient.AnswerError](err)
 	switch {
 	case s.stopped > 0 && err != nil:
-		what := fmt.Sprintf("%s not sent to the end, as the notes say", isAre(uint64(s.stopped), "stream"))
-		do := "raise the limits of the server, or give the record up with `aof trim` here"
+		what := fmt.Sprintf("%s not sent completely: see the notes above", isAre(uint64(s.stopped), "stream"))
+		do := "raise the server's limits, or discard the record here with `aof trim`"
 		if answered && answer.Kind == "forbidden" {
-			do = "look at --prefix, or give the token the right at the server: `aof token change NAME --allow GRANT`"
+			do = "check --prefix, or grant the permission on the server: `aof token change NAME --allow GRANT`"
 		} else if errors.Is(err, senders.ErrCursorLost) {
 			do = "restore the server from a backup. To accept duplicates instead, send again after `" +
 				commandFor("send --stop", s.url) + "`"
@@ -236,16 +236,16 @@ func (s *sender) explain(err error) error {
 		if full, is := errors.AsType[*aof.FullError](err); is {
 			what += strings.TrimPrefix(fullText(full), "the store is full")
 		}
-		return &failure{code: exitIO, what: what, do: "make room at the server, and trim nothing here" + runAgain}
+		return &failure{code: exitIO, what: what, do: "free space on the server, and do not trim anything here" + runAgain}
 	case answered && answer.Status == http.StatusNotFound && answer.Kind == "invalid": // it lacks the routes
-		do := "if the URL is wrong instead, such as by a path at its end: `" + commandFor("send --stop", s.url) + "`"
+		do := "if the URL is wrong, for example because it ends in a path, run `" + commandFor("send --stop", s.url) + "`"
 		return &failure{code: exitUnavailable, what: s.url + ": " + answer.Detail, do: do}
 	case errors.Is(err, senders.ErrNotInBucket):
 		_, why, _ := strings.Cut(err.Error(), senders.ErrNotInBucket.Error())
-		what := s.url + " has the records, and its bucket does not" + why
-		return &failure{code: exitUnavailable, what: what, do: "`aof info` at the server says more about its bucket"}
+		what := s.url + " has the records, but its bucket does not" + why
+		return &failure{code: exitUnavailable, what: what, do: "run `aof info` on the server for details about its bucket"}
 	case isItself(err):
-		do := "name another server. If `aof info` still lists this one, run `" + commandFor("send --stop", s.url) + "`"
+		do := "use another server. If `aof info` still lists this one, run `" + commandFor("send --stop", s.url) + "`"
 		return &failure{code: exitUsage, what: strings.TrimPrefix(plain(err), "invalid: "), do: do}
 	}
 	return (&remote{app: s.far}).explain("", err)
@@ -256,7 +256,7 @@ func (s *sender) failed(err error) {
 	away := errors.Is(err, aof.ErrUnavailable)
 	if s.failing == "" || !away && s.failing != f.what { // the reasons of one outage are many
 		s.progress.done()
-		s.app.note("%s. The records are kept, and sent when that is over", f.what)
+		s.app.note("%s. The records are kept, and sending will be retried", f.what)
 		s.failing = f.what
 	}
 }
@@ -271,7 +271,7 @@ func (s *sender) worked() {
 	case s.failing != "":
 		s.app.note("%s has %s again", s.url, all)
 	case !s.reached:
-		s.app.note("%s has %s; new records follow until this is ended", s.url, all)
+		s.app.note("%s has %s; new records are sent until you stop this command", s.url, all)
 	}
 	s.reached, s.failing = true, ""
 }

@@ -70,14 +70,14 @@ func TestSendOnceSendsWhatIsNewAndBothEndsSayHowFar(t *testing.T) {
 	once := s.sending("sal*", "--prefix", "7/", "--once")
 	s.wantText(s.ok(once...), "sent 2 records", "it has everything")
 	s.sell("sales", "c\n")
-	s.wantText(s.ok("info"), s.centre.URL+": 1 record is not sent yet; it last answered at", "sal*")
+	s.wantText(s.ok("info"), s.centre.URL+": 1 record is not sent yet; it last responded at", "sal*")
 	if sends := decode[infoReport](t, s.ok("info", "debug", "--json")).Sends; len(sends) != 0 {
 		t.Errorf("debug is sent to %+v", sends)
 	}
 	if report := decode[sendReport](t, s.ok(append(once, "--json")...)); report.Records != 1 {
 		t.Errorf("the second run reports %+v", report)
 	}
-	s.wantText(s.ok("info", "sales"), "all is sent")
+	s.wantText(s.ok("info", "sales"), "everything is sent")
 	if got := s.centre.c.ok("cat", "7/*"); strings.Count(got, "\n") != 3 {
 		t.Errorf("the centre has %q", got)
 	}
@@ -112,12 +112,12 @@ func TestStopEndsSendAndLetsRetentionTrim(t *testing.T) {
 	s := newShop(t)
 	verb := s.start(s.sending()...)
 	s.centreGets("sales", 2)
-	s.wantText(s.ok("send", "--stop", s.centre.URL+"/"), "sends no more")
+	s.wantText(s.ok("send", "--stop", s.centre.URL+"/"), "no longer sends")
 	s.sell("sales", "c\n")
-	if r := verb.wait(); r.code != exitDone || !strings.Contains(r.stdout, "somebody has stopped") {
+	if r := verb.wait(); r.code != exitDone || !strings.Contains(r.stdout, "sending was stopped") {
 		t.Errorf("send has ended with %+v", r)
 	}
-	s.fails(exitNotFound, []string{"does not send to", "sends nowhere"}, "send", "--stop", s.centre.URL)
+	s.fails(exitNotFound, []string{"does not send to", "has no destinations"}, "send", "--stop", s.centre.URL)
 }
 
 func TestRecordsAreKeptForAServerThatWasNeverReached(t *testing.T) {
@@ -136,8 +136,8 @@ func TestRecordsAreKeptForAServerThatWasNeverReached(t *testing.T) {
 		}
 	}()
 	wrong := "http://" + dead.Addr().String()
-	s.fails(exitUnavailable, []string{wrong + " cannot be reached", "`aof serve` runs"}, "send", wrong, "--once")
-	s.wantText(s.ok("info"), "2 records are not sent yet; it has never answered", "failure")
+	s.fails(exitUnavailable, []string{wrong + " cannot be reached", "`aof serve` is running"}, "send", wrong, "--once")
+	s.wantText(s.ok("info"), "2 records are not sent yet; it has never responded", "failure")
 	s.ok("seal")
 	s.sell("sales", "c\n")
 	s.wantText(s.run(s.sending("--once")...).stderr, "aof send --stop "+wrong)
@@ -148,7 +148,7 @@ func TestRecordsAreKeptForAServerThatWasNeverReached(t *testing.T) {
 	if n := trimmed(); n != 0 {
 		t.Errorf("%d records were trimmed", n)
 	}
-	s.wantText(s.ok("send", "--stop", wrong), "3 records are not there")
+	s.wantText(s.ok("send", "--stop", wrong), "3 records are unsent")
 	if n := trimmed(); n != 2 {
 		t.Errorf("after --stop, %d records were trimmed", n)
 	}
@@ -158,7 +158,7 @@ func TestAServerWithoutItsBucketIsNotCalledUnreachable(t *testing.T) {
 	t.Parallel()
 	s := &sender{url: "https://centre", far: &app{}}
 	f := classify(s.explain(fmt.Errorf("%w: %w: no route", aof.ErrUnavailable, senders.ErrNotInBucket)))
-	if f.code != exitUnavailable || f.what != "https://centre has the records, and its bucket does not: no route" {
+	if f.code != exitUnavailable || f.what != "https://centre has the records, but its bucket does not: no route" {
 		t.Errorf("got %+v", f)
 	}
 }
@@ -190,7 +190,7 @@ func TestBothEndsNameGapsAndPartedHistories(t *testing.T) {
 		t.Fatalf("the twin has ended with %+v", r)
 	}
 	into := report.Parted[0].Into
-	s.wantText(twin.ok("info"), "another history of sales", into)
+	s.wantText(twin.ok("info"), "a different history of sales", into)
 	s.centre.stop()
 	s.wantText(s.centre.c.ok("info"), "sales lacks seq 1", "after seq 2", into)
 }
@@ -227,11 +227,11 @@ func TestSendReadsRecordsThatAreOnlyInTheBucketOfTheSender(t *testing.T) {
 func TestSendRefusesMistakes(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	s.fails(exitUsage, []string{"no URL"}, "send", "sales")
+	s.fails(exitUsage, []string{"not a valid server URL"}, "send", "sales")
 	s.fails(exitUsage, []string{"first argument"}, "send", "--server", s.centre.URL)
-	s.fails(exitUsage, []string{"nothing but the URL"}, "send", "--stop", s.centre.URL, "sales")
+	s.fails(exitUsage, []string{"accepts only the URL"}, "send", "--stop", s.centre.URL, "sales")
 	s.fails(exitUsage, []string{"--prefix"}, s.sending("--prefix", strings.Repeat("x", 255))...)
-	s.fails(exitUnavailable, []string{"without a token"}, "send", s.centre.URL)
+	s.fails(exitUnavailable, []string{"requires a token"}, "send", s.centre.URL)
 	newCLI(t).fails(exitNotFound, []string{"no store"}, s.sending()...)
 	(&shop{cli: s.centre.c}).sell("own", "x\n")
 	s.centre.c.fails(exitUsage, []string{"this very store"}, s.sending()...)
@@ -247,6 +247,6 @@ func TestSendSaysThatItIsTheServerWhichIsFullOrTooOld(t *testing.T) {
 		_, _ = io.WriteString(w, `{"kind":"full","detail":"full: no room","why":"no room"}`)
 	}))
 	defer full.Close()
-	s.fails(exitIO, []string{full.URL + " is full: no room", "trim nothing here"}, "send", full.URL, "--once")
+	s.fails(exitIO, []string{full.URL + " is full: no room", "do not trim anything here"}, "send", full.URL, "--once")
 	s.wantText(s.ok("info"), "the server reports: full")
 }

@@ -27,27 +27,25 @@ import (
 	"github.com/aof2/aof/internal/settings"
 )
 
-const serveLong = `Serve the store over HTTP until Ctrl-C or SIGTERM ends it: then requests on their way come to
-their end, the upload backlog goes to the bucket, and the store is closed. The exit code is 0 if
-nothing was lost; the log says how many records remain only on the disk, if any.
+const serveLong = `Serve the HTTP API (docs/reference/http.md) and the web UI on 127.0.0.1:4637, and on the socket
+aof.sock in the store's directory. Only the directory's owner can use the socket. Every other
+request needs a token from aof token create. If there are no tokens yet, one with all permissions
+is written to first.token in the directory. With --guests, local clients may list, read, create
+and append without a token.
 
-With an empty directory and no lease, it first checks the bucket for up to five seconds. If that
-holds a log, it exits with 4: run aof restore. Without a response it starts, and keeps checking.
+To serve other machines, use --tls-cert and --tls-key, or --plain-http behind a proxy or service
+mesh that encrypts. Tokens and certificates are reloaded on SIGHUP, and within seconds of a change.
+Events and failed requests are logged to stderr, as text on a terminal and as JSON otherwise.
+Startup messages and notes are always text.
 
-It listens on 127.0.0.1:4637, and on the socket aof.sock in the store's directory, which only the
-owner of the directory can use. Every other request needs a token, also from this machine:
-aof token create makes one. If there are none yet, a token for everything is written to first.token
-in the directory. docs/reference/http.md lists the routes.
+On Ctrl-C or SIGTERM, the server finishes its requests, uploads its backlog and closes the store.
+The exit code is 0 if nothing was lost. The log reports any records that are not uploaded.
 
-Other machines are served with a certificate only: --tls-cert and --tls-key. With --plain-http they
-are served without, where a proxy or a mesh encrypts; tokens stay necessary. With --guests, everybody on
-this machine may list, read, create and append without a token.
+With an empty directory and no lease, the server first checks the bucket, and exits with 4 if it
+already holds a log: run aof restore. If the bucket does not respond within five seconds, the
+server starts and keeps checking.
 
-SIGHUP reads tokens and certificates again; that also happens by itself within seconds after their files
-have changed. Events of the store and requests that failed are logged to stderr: as text on a terminal,
-and as JSON elsewhere, where the first lines and notes are text too.
-
-With --json, one line is printed when the store can be used; address is absent without one:
+With --json, one line is printed when the store is ready; address is absent if there is none:
   {"dir":"d","address":"127.0.0.1:4637","url":"http://127.0.0.1:4637","socket":"d/aof.sock"}`
 
 const serveExample = `  aof serve
@@ -65,10 +63,10 @@ type serveReport struct {
 func (a *app) serveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "serve",
-		Short:   "Serve the store over HTTP",
+		Short:   "Serve the HTTP API and the web UI",
 		Long:    serveLong + servePairHelp,
 		Example: serveExample,
-		Args:    arguments(0, 0, "no argument"),
+		Args:    arguments(0, 0, "no arguments"),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.serve(cmd.Context()) },
 	}
 	return a.jsonFlag(a.settingFlags(cmd, func(*settings.Setting) bool { return true }))
@@ -84,10 +82,12 @@ func (a *app) serve(ctx context.Context) error {
 	}
 	o := &e.Applied.Server
 	if (o.Cert == "") != (o.Key == "") {
-		return usagef("give both: --tls-cert FILE --tls-key FILE", "a certificate and its key belong together, and one of them is missing")
+		return usagef("use both --tls-cert FILE and --tls-key FILE",
+			"TLS needs a certificate and its key, and one of them is missing")
 	}
 	if o.UploadEvery > 0 && o.UploadEvery != aof.Forever && (e.Given.Bucket == "" || e.Given.HotOnly) {
-		return usagef("name the bucket with --cold URL or AOF_COLD, and leave out hot_only", "upload_every is %s, and there is no bucket that packs are uploaded to", o.UploadEvery)
+		return usagef("set the bucket with --cold URL or AOF_COLD, and turn off hot_only",
+			"upload_every is %s, but there is no bucket to upload to", o.UploadEvery)
 	}
 	if err := checkPair(e); err != nil {
 		return err
@@ -142,15 +142,17 @@ func list(text string) (words []string) {
 func fitsAddress(o *settings.Server, address string) error {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
-		return usagef("give a host and a port: --listen 127.0.0.1:4637", "%s is no address: %v", address, err)
+		return usagef("use a host and a port: --listen 127.0.0.1:4637", "%s is not a valid address: %v", address, err)
 	}
 	ip := net.ParseIP(host)
 	loopback := host == "localhost" || ip != nil && ip.IsLoopback()
 	switch {
 	case !loopback && o.Guests:
-		return usagef("leave out --guests and make tokens with `aof token create`, or listen on 127.0.0.1", "guests are those on this machine, and %s can be reached from others", address)
+		return usagef("omit --guests and create tokens with `aof token create`, or listen on 127.0.0.1",
+			"--guests is only for local clients, but %s can be reached from other machines", address)
 	case !loopback && o.Cert == "" && !o.PlainHTTP:
-		return usagef("give --tls-cert and --tls-key, or --plain-http if a proxy or a mesh encrypts", "%s can be reached from other machines, and records and tokens would travel in plain text", address)
+		return usagef("use --tls-cert and --tls-key, or --plain-http if a proxy or service mesh encrypts the traffic",
+			"%s can be reached from other machines, and records and tokens would travel in plain text", address)
 	}
 	return nil
 }
@@ -163,17 +165,32 @@ func listenFailure(o *settings.Server, err error) error {
 	case errors.As(err, &said):
 		return said
 	case errors.Is(err, fs.ErrPermission) && errors.As(err, &file):
-		return &failure{code: exitUnavailable, err: err, what: "this user may not read " + file.Path, do: "let the user read it as whom the server runs: `ls -l` shows whose it is"}
+		return &failure{
+			code: exitUnavailable, err: err, what: "this user may not read " + file.Path,
+			do: "give the server's user read access: `ls -l` shows the owner",
+		}
 	case errors.Is(err, syscall.EADDRINUSE):
-		return &failure{code: exitUnavailable, err: err, what: "another program listens on " + o.Listen, do: "end it, or choose another address with --listen"}
+		return &failure{
+			code: exitUnavailable, err: err, what: "another program listens on " + o.Listen,
+			do: "stop it, or choose another address with --listen",
+		}
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return &failure{code: exitUnavailable, err: err, what: "this machine does not have the address " + o.Listen, do: "look at those that it has with `ip address`, or choose another one with --listen"}
+		return &failure{
+			code: exitUnavailable, err: err, what: "this machine does not have the address " + o.Listen,
+			do: "list its addresses with `ip address`, and choose one with --listen",
+		}
 	case errors.As(err, &name):
-		return &failure{code: exitUnavailable, err: err, what: "nobody knows the address " + o.Listen + ": " + plain(name), do: "look at --listen, and whether this machine has a network"}
+		return &failure{
+			code: exitUnavailable, err: err, what: "cannot resolve the address " + o.Listen + ": " + plain(name),
+			do: "check --listen and this machine's network",
+		}
 	case errors.Is(err, syscall.EACCES):
-		return &failure{code: exitUnavailable, err: err, what: "this user may not listen on " + o.Listen, do: "choose a port from 1024 on with --listen"}
+		return &failure{
+			code: exitUnavailable, err: err, what: "this user may not listen on " + o.Listen,
+			do: "choose a port of 1024 or above with --listen",
+		}
 	}
-	return &failure{code: exitUsage, err: err, what: plain(err), do: "look at --listen, --tls-cert, --tls-key and --tokens"}
+	return &failure{code: exitUsage, err: err, what: plain(err), do: "check --listen, --tls-cert, --tls-key and --tokens"}
 }
 
 // reloadAtHangup reads tokens and certificates again at SIGHUP.
@@ -199,12 +216,12 @@ func (a *app) announce(s *serve.Server, o *settings.Server) error {
 	if !o.Guests && o.Listen != human.None {
 		first, err := tokenfile.First(a.dir, o.Tokens)
 		if errors.Is(err, syscall.ENOSPC) { // the owner can make room without a token
-			a.note("there is no token yet: %s. The next start makes one, or `aof token create` when there is room", plain(err))
+			a.note("there is no token yet: %s. Once there is space, restart or run `aof token create`", plain(err))
 		} else if err != nil {
-			return fmt.Errorf("make the first token: %w", err)
+			return fmt.Errorf("create the first token: %w", err)
 		}
 		if s.Reload(); first != "" {
-			a.note("%s has the first token, which may do everything. `aof token create` makes others", first)
+			a.note("%s contains the first token, which has all permissions. Create others with `aof token create`", first)
 			if o.Lease > 0 {
 				a.note("the other machine of the pair needs the same tokens: copy %s there, or its file here", o.Tokens)
 			}
@@ -216,12 +233,14 @@ func (a *app) announce(s *serve.Server, o *settings.Server) error {
 	}
 	return a.report(r, func(w io.Writer) {
 		if r.URL == "" {
-			fmt.Fprintf(w, "serving %s at %s until Ctrl-C; `aof append` and other verbs work beside it\n", a.dir, r.Socket)
+			fmt.Fprintf(w, "serving %s at %s until Ctrl-C; `aof append` and other commands go through this server\n", a.dir,
+				r.Socket)
 			return
 		}
 		fmt.Fprintf(w, "serving %s at %s until Ctrl-C\n", a.dir, r.URL)
-		fmt.Fprintf(w, "`aof append` and other verbs work beside it, and from elsewhere with a token and --server %s\n", r.URL)
-		fmt.Fprintf(w, "it shows itself at %s/%s\n", r.URL, firstToken(a.dir, a.out))
+		fmt.Fprintf(w,
+			"`aof append` and other commands go through this server; from elsewhere, use a token and --server %s\n", r.URL)
+		fmt.Fprintf(w, "the web UI is at %s/%s\n", r.URL, firstToken(a.dir, a.out))
 	})
 }
 

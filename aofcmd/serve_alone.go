@@ -129,7 +129,7 @@ func readManifest(ctx context.Context, bucket object.Store) (head cold.Head, err
 	patience := cold.Patience{Attempts: 20, Total: bucketCheckWait, Longest: bucketCheckPause}
 	err = cold.Patiently(ctx, patience, rand.Uint64, func() (err error) { head, err = reader.Look(ctx); return err })
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("%w: the bucket has not answered within %v", aof.ErrUnavailable, bucketCheckWait)
+		err = fmt.Errorf("%w: the bucket has not responded within %v", aof.ErrUnavailable, bucketCheckWait)
 	}
 	return head, err
 }
@@ -151,18 +151,19 @@ func (g *volumeGuard) mark(found bucketLog) {
 // refusal is the failure of a server whose bucket holds another log.
 func (g *volumeGuard) refusal() error {
 	if g.head.Lease.Length > 0 {
-		return usagef("give it the same --lease as the other machine and an empty directory. If the pair is gone, "+
-			"use `aof restore`", "the bucket has a lease, taken last by %s, and no lease is set", g.head.Lease.Name)
+		return usagef("use the same --lease as the other machine, and an empty directory. If the pair is gone, "+
+			"use `aof restore`", "the bucket has a lease, last held by %s, and no lease is set", g.head.Lease.Name)
 	}
 	if g.head.Claim != 0 && g.head.LastSeq() == 0 {
 		return &failure{
-			code: exitUnavailable, what: "appends are refused: another store has taken the bucket, and uploaded nothing yet",
-			do: "start that store, or name an empty bucket or prefix",
+			code: exitUnavailable,
+			what: "appends are refused: another store has claimed the bucket, but has not uploaded anything yet",
+			do:   "start that store, or choose an empty bucket or prefix",
 		}
 	}
 	f := &failure{
 		code: exitUnavailable, what: "appends are refused: the bucket already holds a log, and " + g.dir + " does not",
-		do: fmt.Sprintf("continue that log with `aof restore --from %s --dir %s`, or name an empty bucket or prefix",
+		do: fmt.Sprintf("continue that log with `aof restore --from %s --dir %s`, or choose an empty bucket or prefix",
 			g.url, g.dir),
 	}
 	if hasJournal(g.dir) {

@@ -211,7 +211,7 @@ func TestMendFromABackupWaitsForPacksThatAreNotMounted(t *testing.T) {
 		c.ok("restore", "--from", fileURL(bucket))
 		packs := filepath.Join(bucket, "packs")
 		c.must(os.Rename(packs, packs+".away"))
-		c.fails(exitDamage, []string{"mount its disk", "`aof mend --give-up`"}, "mend", backup)
+		c.fails(exitDamage, []string{"mount its disk", "`aof repair --give-up`"}, "mend", backup)
 		want := "1\n2\n"
 		if lost {
 			c.ok2("mend", "--give-up")

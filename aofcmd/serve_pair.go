@@ -16,9 +16,9 @@ import (
 
 const servePairHelp = `
 
-With --lease, appends stop while the bucket is away for longer than the lease. In return, the
-same command on two machines makes a pair: one leads, and the other follows, serves readers, and
-takes over by itself. Give both the same tokens. docs/server/failover.md has more.`
+With --lease, two servers with the same bucket and tokens form a failover pair. The follower
+serves reads, and becomes the leader automatically. Appends stop if the bucket is unreachable for
+longer than the lease. See docs/server/failover.md.`
 
 // reopenPause is the time between two attempts of a server to follow again.
 const reopenPause = time.Second
@@ -30,12 +30,12 @@ func checkPair(e *settings.Effective) error {
 		return nil
 	}
 	if e.Given.Bucket == "" || e.Given.HotOnly {
-		return usagef("name the bucket with --cold URL or AOF_COLD, and leave out hot_only",
-			"lease is %s, and there is no bucket to hold it in", o.Lease)
+		return usagef("set the bucket with --cold URL or AOF_COLD, and turn off hot_only",
+			"lease is %s, but there is no bucket to store it in", o.Lease)
 	}
 	if u, err := url.Parse(o.Address); o.Address != "" && (err != nil || u.Host == "" || u.User != nil ||
 		u.RawQuery != "" || u.Scheme != "http" && u.Scheme != "https") {
-		return usagef("for example: --address https://logs-1.example:4637", "the address %s is no URL of a server",
+		return usagef("for example: --address https://logs-1.example:4637", "the address %s is not a valid server URL",
 			settings.WithoutSecrets(quoteName(o.Address)))
 	}
 	_, err := (&aof.Options{Cold: unasked{}, Lease: o.Lease, Name: o.Name, Address: o.Address}).Effective()
@@ -65,7 +65,7 @@ func servePair(ctx context.Context, a *app, s *serve.Server, o *settings.Server)
 		case errors.Is(err, serve.ErrLost) && ctx.Err() == nil:
 			continue
 		case served && !opened && ctx.Err() == nil: // the bucket may be away just now
-			a.log.Warn("the store cannot be opened again yet", "error", plain(err))
+			a.log.Warn("the store cannot be reopened yet", "error", plain(err))
 			select {
 			case <-time.After(reopenPause):
 				continue

@@ -241,13 +241,15 @@ func TestTokensAreMadeAndRevoked(t *testing.T) {
 	s.header.Set("Authorization", "Bearer "+logs)
 	s.gives(201, "POST", "/v1/streams/logs.a/records?create=true", "a")
 	s.gives(403, "GET", "/v1/streams/logs.a/records", "")
-	c.fails(exitUsage, []string{"there is a token logs"}, "token", "create", "logs", "--allow", "all")
-	if r := c.run("token", "create", "odd", "--allow", "read:*.c1", "--allow", "read:logs.*"); r.code != exitDone || !strings.Contains(r.stderr, `read:*.c1" is for`) || strings.Contains(r.stderr, "logs") {
+	c.fails(exitUsage, []string{"token logs already exists"}, "token", "create", "logs", "--allow", "all")
+	if r := c.run("token", "create", "odd", "--allow", "read:*.c1", "--allow",
+		"read:logs.*"); r.code != exitDone || !strings.Contains(r.stderr,
+		`read:*.c1" matches a literal *`) || strings.Contains(r.stderr, "logs") {
 		t.Errorf("a * that stands for itself: %+v", r)
 	}
 	c.fails(exitUsage, []string{"--allow"}, "token", "create", "x")
 	c.fails(exitUsage, []string{"names no streams"}, "token", "create", "x", "--allow", "read")
-	c.fails(exitUsage, []string{"is over"}, "token", "create", "x", "--allow", "all", "--expires", "2001-01-01")
+	c.fails(exitUsage, []string{"is in the past"}, "token", "create", "x", "--allow", "all", "--expires", "2001-01-01")
 	if list := c.ok("token", "list"); !strings.Contains(list, "append:logs.*") || strings.Contains(list, logs) {
 		t.Error(list)
 	}
@@ -330,8 +332,8 @@ func TestAServerIsNotStartedOpenToOthers(t *testing.T) {
 	c.fails(exitUsage, []string{"plain text", "--tls-cert"}, "serve", "--listen", ":0")
 	c.fails(exitUsage, []string{"guests"}, "serve", "--listen", "0.0.0.0:0", "--guests")
 	c.fails(exitUsage, []string{"certificate and its key"}, "serve", "--tls-cert", "x")
-	c.fails(exitUsage, []string{"upload_every is 5m0s, and there is no bucket"}, "serve", "--upload-every", "5m")
-	c.fails(exitUsage, []string{"host and a port"}, "serve", "--listen", "here")
+	c.fails(exitUsage, []string{"upload_every is 5m0s, but there is no bucket"}, "serve", "--upload-every", "5m")
+	c.fails(exitUsage, []string{"HOST:PORT"}, "serve", "--listen", "here")
 	if _, err := os.Lstat(c.dir); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a directory was made: %v", err)
 	}
@@ -357,9 +359,10 @@ func TestAServerWaitsForItsAddress(t *testing.T) {
 	c := newCLI(t)
 	for address, why := range map[string]string{
 		"192.0.2.1:4637":   "this machine does not have the address 192.0.2.1:4637", // nor has any other
-		"127.0.0.1:noport": "nobody knows the address 127.0.0.1:noport: lookup tcp/noport: unknown port",
+		"127.0.0.1:noport": "cannot resolve the address 127.0.0.1:noport: lookup tcp/noport: unknown port",
 	} {
-		c.fails(exitUnavailable, []string{why + ". Waiting up to 100ms for it", "look at"}, "serve", "--listen", address, "--plain-http", "--lock-wait", "100ms")
+		c.fails(exitUnavailable, []string{why + ". Waiting up to 100ms for it", " --listen"}, "serve", "--listen", address,
+			"--plain-http", "--lock-wait", "100ms")
 	}
 }
 

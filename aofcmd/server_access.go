@@ -92,7 +92,8 @@ func ofRetention(args []string) (aofhttp.Right, string, error) {
 
 func ofBackup(args []string) (aofhttp.Right, string, error) {
 	if args[0] != "-" {
-		return 0, "", usagef("run it there, or write an archive on this one with `aof backup - > store.tar`", "a backup in a directory can only be made on the machine of the store")
+		return 0, "", usagef("run it there, or download an archive with `aof backup - > store.tar`",
+			"a backup into a directory works only on the store's machine")
 	}
 	return aofhttp.Admin, "", nil
 }
@@ -129,7 +130,8 @@ func (a *app) admit(cmd *cobra.Command, args []string) error {
 	}
 	rule, known := awayRules[cmd.Name()]
 	if !known {
-		return usagef("run it there, or name a store on this machine with --dir", "%s works only on the machine of the store", cmd.CommandPath())
+		return usagef("run it there, or select a local store with --dir", "%s works only on the machine of the store",
+			cmd.CommandPath())
 	}
 	if a.open != nil && a.caller == nil {
 		return admitPair(a, cmd) // the owner
@@ -184,7 +186,7 @@ func (a *app) may(right aofhttp.Right, stream string) error {
 	if stream != "" {
 		what += " for stream " + quoteName(stream)
 	}
-	do := "use a token that has it: `aof token create` makes one on the machine of the store"
+	do := "use a token with that permission: run `aof token create` on the store's machine"
 	if a.caller.Hint != nil {
 		if why := a.caller.Hint(right, stream); why != "" { // no token helps
 			what, do = what+why, "run the same command on the machine of the store, or start the server with --remote-admin"
@@ -219,9 +221,10 @@ func (a *app) chooseServer(cmd *cobra.Command) (err error) {
 		return nil
 	case cmd.Name() == "kept": // the directory has the records, and the server gets them
 	case a.serverURL != "" && cmd.Flags().Changed("dir"):
-		return usagef("give one of them", "--dir and --server exclude each other: each names a store")
+		return usagef("use only one of them", "--dir and --server cannot be used together")
 	case a.serverURL == "" && a.env.get("AOF_DIR") != "":
-		return usagef("say which one is meant with --dir or --server, or unset one of them", "AOF_DIR and %s both name a store", serverVariable)
+		return usagef("choose one with --dir or --server, or unset one of the variables", "AOF_DIR and %s are both set",
+			serverVariable)
 	}
 	if err = parseServers(a, text); err != nil {
 		return err
@@ -236,14 +239,17 @@ func (a *app) readSecret() error {
 	}
 	info, err := os.Stat(a.tokenFile)
 	if err != nil && strings.HasPrefix(a.tokenFile, "aof_") { // an error that repeats it would put it into logs
-		return usagef("give the secret itself in "+tokenVariable, "--token-file wants the name of a file, and was given what looks like the secret")
+		return usagef("put the secret itself in "+tokenVariable,
+			"--token-file requires a file name, but its value looks like a secret")
 	}
 	if err == nil && info.Size() > mostToken {
-		return usagef("name a file that has nothing but the secret of a token", "%s has %s, and is no token", a.tokenFile, sizeText(info.Size()))
+		return usagef("use a file that contains only the token's secret", "%s has %s, which is too large for a token",
+			a.tokenFile, sizeText(info.Size()))
 	}
 	secret, err := os.ReadFile(a.tokenFile)
 	if bytes.IndexByte(secret, 0) >= 0 {
-		return usagef("write it as UTF-8 or ASCII. PowerShell does with `aof token create ... | Set-Content -Encoding ascii FILE`", "%s is in UTF-16, or has something else than the secret of a token", a.tokenFile)
+		return usagef("save it as UTF-8 or ASCII. In PowerShell: `aof token create ... | Set-Content -Encoding ascii FILE`",
+			"%s is in UTF-16, or contains something other than a token", a.tokenFile)
 	}
 	a.secret = strings.TrimSpace(strings.TrimPrefix(string(secret), "\ufeff")) // some editors mark UTF-8
 	return err
@@ -255,11 +261,12 @@ func parseServer(text string) (*url.URL, error) {
 	const example = "for example: --server https://logs.example:4637"
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
-		return nil, usagef(example, "%s is no URL of a server", settings.WithoutSecrets(quoteName(text)))
+		return nil, usagef(example, "%s is not a valid server URL", settings.WithoutSecrets(quoteName(text)))
 	case strings.Contains(u.Host, ","):
-		return nil, usagef(example+",https://logs-2.example:4637", "each machine of a pair needs a whole URL")
+		return nil, usagef(example+",https://logs-2.example:4637", "each machine of a pair needs a complete URL")
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return nil, usagef(example+". The token comes from "+tokenVariable+" or --token-file", "the URL of a server has nothing but a host, a port and a path")
+		return nil, usagef(example+". The token comes from "+tokenVariable+" or --token-file",
+			"a server URL may contain only a host, a port and a path")
 	case u.Scheme == "http" && !isLoopback(u.Hostname()):
 		return nil, usagef("use https://"+u.Host, "%s is another machine, and the token and the records would travel in plain text", u.Host)
 	}
@@ -284,9 +291,11 @@ func trustAdvice(server *url.URL, err error) string {
 	var invalid x509.CertificateInvalidError
 	switch {
 	case errors.As(err, new(x509.HostnameError)):
-		return "write --server with a name or an address that the certificate has, or give the server one for " + server.Hostname()
+		return "use a name or address from the certificate in --server, or give the server a certificate for " +
+			server.Hostname()
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return "renew the certificate of the server, which notices that by itself. If it is valid today, mend the clock of this machine"
+		return "renew the server's certificate, which it reloads automatically. If it is still valid, " +
+			"correct this machine's clock"
 	}
 	if file := os.Getenv("SSL_CERT_FILE"); file != "" {
 		text, err := os.ReadFile(file)
@@ -297,7 +306,7 @@ func trustAdvice(server *url.URL, err error) string {
 			return "SSL_CERT_FILE names " + file + ", which has a byte-order mark: save it as ASCII, or as UTF-8 without one"
 		}
 	}
-	return "if the certificate is your own, name the file of who vouches for it in SSL_CERT_FILE"
+	return "if you use a private certificate authority, set SSL_CERT_FILE to its certificate"
 }
 
 // where is what messages call the store.
@@ -318,36 +327,43 @@ func (a *app) who() string {
 
 // explainServer is what a server that could not be asked means for whoever typed the command. Nothing has happened there.
 func (a *app) explainServer(err error) error {
-	f := &failure{code: exitUnavailable, err: err, what: a.who() + " cannot be reached: " + plain(err), do: "look whether `aof serve` runs there, and whether the URL is right"}
+	f := &failure{
+		code: exitUnavailable, err: err, what: a.who() + " cannot be reached: " + plain(err),
+		do: "check that `aof serve` is running there, and that the URL is correct",
+	}
 	var sending *url.Error
 	var refused *aofhttp.Problem
 	var unknown *tls.CertificateVerificationError
 	switch {
 	case errors.Is(err, aofhttp.ErrOneWay):
-		f.what = a.who() + ": " + plain(err) + ", probably because a proxy in between waits for the end of each request"
-		f.do = "nothing has happened. Let the proxy pass on both directions at once, as docs/server/proxy.md shows for nginx, or reach the server without it"
+		f.what = a.who() + ": " + plain(err) + ", probably because a proxy buffers each request"
+		f.do = "nothing was changed. Make the proxy stream in both directions, as docs/server/proxy.md shows for nginx, " +
+			"or connect directly"
 	case errors.As(err, &refused) && refused.Kind == "token":
-		f.what = a.who() + " lets nobody in without a token"
+		f.what = a.who() + " requires a token"
 		if a.secret != "" {
 			f.what = a.who() + ": " + refused.Detail
 		}
-		f.do = "give the secret of a token in " + tokenVariable + " or with --token-file. `aof token create` makes one on the machine of the store"
+		f.do = "supply a token in " + tokenVariable +
+			" or with --token-file. To get one, run `aof token create` on the store's machine"
 	case errors.As(err, &refused) && refused.Kind == "forbidden":
-		f.what, f.do = a.who()+": "+refused.Detail, "use a token that has it: `aof token create` makes one on the machine of the store"
+		f.what = a.who() + ": " + refused.Detail
+		f.do = "use a token with that permission: run `aof token create` on the store's machine"
 	case errors.As(err, &refused) && refused.Kind == "not-leader":
 		f.what = a.who() + ": " + refused.Detail
-		f.do = "nothing has happened. Name both machines with --server URL,URL. If neither leads, `aof top` says why"
+		f.do = "nothing was changed. Name both machines with --server URL,URL. If neither is the leader, " +
+			"`aof status` shows why"
 	case errors.As(err, &refused):
-		f.what, f.do = a.who()+": "+refused.Detail, "nothing has happened"
+		f.what, f.do = a.who()+": "+refused.Detail, "nothing was changed"
 		if refused.Retry {
 			f.do += ", so run the same command again shortly"
 		}
 	case errors.As(err, new(*aofclient.AnswerError)) && !strings.Contains(err.Error(), "HTTPS server"):
-		f.what, f.do = plain(err), "look at the log of the proxy in front of the server, if there is one, and whether the URL is right"
+		f.what, f.do = plain(err), "check the URL, and the log of any proxy in front of the server"
 	case errors.As(err, &unknown):
 		f.what, f.do = a.who()+": "+plain(unknown.Err), trustAdvice(a.server, unknown.Err)
 	case a.server != nil && a.server.Scheme == "http" && strings.Contains(err.Error(), "400 Bad Request") && (strings.Contains(err.Error(), "HTTP/1.0") || strings.Contains(err.Error(), "HTTPS server")): // as package http answers on behalf of a server with a certificate
-		f.what, f.do = a.who()+" cannot be reached: it speaks TLS", "use https:// instead of http://"
+		f.what, f.do = a.who()+" cannot be reached: it uses TLS", "use https:// instead of http://"
 	case errors.As(err, &sending): // which repeats the URL
 		f.what = a.who() + " cannot be reached: " + plain(sending.Err)
 	}

@@ -264,7 +264,8 @@ func TestNothingTypedElsewhereNamesAFileHere(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	// A bucket is a directory too. The program has none.
-	if got := f.raw("all", "", "verify --tier all --cold file://"+filepath.Dir(there)); got.code != exitUsage || !strings.Contains(got.stderr, "no setting names a bucket") {
+	if got := f.raw("all", "", "verify --tier all --cold file://"+
+		filepath.Dir(there)); got.code != exitUsage || !strings.Contains(got.stderr, "no bucket is configured") {
 		t.Errorf("%+v", got)
 	}
 	if _, err := os.Stat(there); !errors.Is(err, os.ErrNotExist) {
@@ -301,7 +302,7 @@ func TestAServerThatSpeaksTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	(&cli{t: t}).wantFailure(run(t, at, "", "", "ls"), exitUnavailable, "it speaks TLS", "use https://")
+	(&cli{t: t}).wantFailure(run(t, at, "", "", "ls"), exitUnavailable, "it uses TLS", "use https://")
 }
 
 // Whoever follows a stream goes on behind the last record when the server has been started again, whether it ended well or was killed.
@@ -399,7 +400,7 @@ func TestAnOutputThatFailsWithAServer(t *testing.T) {
 		{"cat orders", syscall.ENOSPC, exitIO, "write the output"},
 		{"backup -", syscall.EPIPE, exitIO, "here is no backup"},
 		{"backup -", syscall.ENOSPC, exitIO, "here is no backup"},
-		{"trim orders --before 2", syscall.ENOSPC, exitDone, "this is done, so do not repeat the command"},
+		{"trim orders --before 2", syscall.ENOSPC, exitDone, "the command succeeded, so do not repeat it"},
 	} {
 		var errs bytes.Buffer
 		code := runIn(t, nil, append(strings.Fields(row.line), "--server", f.url.String()), strings.NewReader(""), broken{row.err}, &errs)
@@ -417,7 +418,7 @@ func TestWhyAServerRunsNoVerb(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := classify((&app{server: server}).explainServer(aofhttp.ErrOneWay))
-	if f.code != exitUnavailable || !strings.Contains(f.what, "proxy") || !strings.Contains(f.do, "nothing has happened") {
+	if f.code != exitUnavailable || !strings.Contains(f.what, "proxy") || !strings.Contains(f.do, "nothing was changed") {
 		t.Errorf("a proxy that waits for the end: %+v", f)
 	}
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -446,7 +447,9 @@ func TestAVerbEndsWithItsRights(t *testing.T) {
 		return len(b), nil
 	})
 	code := Command(f.store, f.dir)(ctx, &aofhttp.Command{Args: []string{"cat", "orders", "-f"}, Dir: "there", Out: printed, Err: &errs})
-	if code != exitUnavailable || !strings.Contains(errs.String(), "does not know this token: 1 record printed") || !strings.Contains(errs.String(), "with a token that is allowed this: go on with --from 2") {
+	if code != exitUnavailable || !strings.Contains(errs.String(), "does not know this token: 1 "+
+		"record printed") || !strings.Contains(errs.String(),
+		"with a token that has this permission: continue with --from 2") {
 		t.Errorf("exit code %d: %s", code, errs.String())
 	}
 }

@@ -18,8 +18,8 @@ func TestWhereTheServerIs(t *testing.T) {
 		"http://[::1]:4637":             "",
 		"http://localhost:4637":         "",
 		"http://logs.example:4637":      "use https://logs.example:4637",
-		"logs.example:4637":             "no URL of a server",
-		"https://":                      "no URL of a server",
+		"logs.example:4637":             "not a valid server URL",
+		"https://":                      "not a valid server URL",
 		"https://me:secret@logs":        "The token comes from AOF_TOKEN",
 		"https://logs.example?token=me": "The token comes from AOF_TOKEN",
 	} {
@@ -35,7 +35,7 @@ func TestWhereTheServerIs(t *testing.T) {
 	}
 	c := newCLI(t)
 	c.okPipe("x", "append", "orders")
-	c.fails(exitUsage, []string{"exclude each other"}, "ls", "--dir", c.dir, "--server", "https://logs.example")
+	c.fails(exitUsage, []string{"cannot be used together"}, "ls", "--dir", c.dir, "--server", "https://logs.example")
 	t.Setenv("SSL_CERT_FILE", "")
 	away := &cli{t: t, dir: c.dir, server: "https://logs.example"}
 	if got := away.ok("cat", "orders", "--dir", c.dir); got != "x\n" { // what is typed goes before the environment
@@ -51,7 +51,7 @@ func TestACertificateThatIsRefusedSaysWhatHelps(t *testing.T) {
 	for _, row := range []struct {
 		left       time.Duration
 		host, says string
-	}{{time.Hour, "localhost", "give the server one for localhost"}, {-time.Hour, "127.0.0.1", "renew the certificate"}} {
+	}{{time.Hour, "localhost", "give the server a certificate for localhost"}, {-time.Hour, "127.0.0.1", "renew the server's certificate"}} {
 		keys := t.TempDir()
 		certificate(t, keys, "another.example", time.Now().Add(row.left))
 		t.Setenv("SSL_CERT_FILE", filepath.Join(keys, "cert.pem"))

@@ -27,7 +27,7 @@ func (a *app) settingFlags(cmd *cobra.Command, wanted func(*settings.Setting) bo
 func (a *app) changeFlags(cmd *cobra.Command) *cobra.Command {
 	wait := waitFlag(defaultLockWait)
 	cmd.Flags().Var(&wait, "lock-wait",
-		"how long to wait for a store that another program has, or for a server that does not answer; 0: not at all")
+		"how long to wait for a locked store or an unreachable server; 0 does not wait")
 	settle := a.settingFlags(cmd, storeSettings).PreRun
 	cmd.PreRun = func(cmd *cobra.Command, args []string) {
 		settle(cmd, args)
@@ -45,7 +45,7 @@ func (a *app) resolve() (*settings.Effective, error) {
 		return nil, settingsFailure(err)
 	}
 	if e.DirHidden {
-		a.note("%s cannot be looked into, so no settings are taken from there", a.dir)
+		a.note("%s is not readable, so no settings are loaded from it", a.dir)
 	}
 	return e, misfit(e.Misfit)
 }
@@ -60,10 +60,10 @@ func settingsFailure(err error) error {
 	case errors.As(err, &file) && file.Missing:
 		return &failure{
 			code: exitNotFound, err: err, what: "there is no file " + file.Path + " to read settings from",
-			do: "look at --config and " + settings.FileVariable,
+			do: "check --config and " + settings.FileVariable,
 		}
 	}
-	do := "make the file readable for this user, or name another with --config"
+	do := "make the file readable for this user, or choose another with --config"
 	if !errors.Is(err, fs.ErrPermission) {
 		do = classify(err).do
 	}
@@ -76,7 +76,7 @@ func misfit(err error) error {
 		return nil
 	}
 	return &failure{
-		code: exitUsage, err: err, what: "the settings do not fit together: " + settings.WithKeys(plain(err)),
+		code: exitUsage, err: err, what: "the settings conflict: " + settings.WithKeys(plain(err)),
 		do: "`aof config` shows where each setting comes from",
 	}
 }

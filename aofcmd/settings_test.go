@@ -84,12 +84,13 @@ func TestEveryVerbThatOpensTheStoreUsesTheSettings(t *testing.T) {
 	c := ten(t)
 	for _, args := range [][]string{{"append", "orders"}, {"cat", "orders"}, {"seal"}, {"upload"}, {"trim", "orders", "--before", "2"}, {"retention", "show"}, {"retention", "plan"}, {"retention", "run"}, {"retention", "set", "orders", "--keep-all"}, {"rm", "orders"}, {"config"}} {
 		with := func(more ...string) []string { return append(append([]string{}, args...), more...) }
-		c.wantFailure(c.run(with("--hot-file-size", "1KiB")...), exitUsage, "the settings do not fit together: hot_file_size 1KiB is outside 16KiB..1GiB")
+		c.wantFailure(c.run(with("--hot-file-size", "1KiB")...), exitUsage,
+			"the settings conflict: hot_file_size 1KiB is outside 16KiB..1GiB")
 		c.fails(exitUsage, []string{`"64MX"`, "--hot-file-size", `not in "MX"`}, with("--hot-file-size", "64MX")...)
 		c.fails(exitNotFound, []string{"there is no file /nowhere/x.toml"}, with("--config", "/nowhere/x.toml")...)
 		cmd := c.command(args...)
 		cmd.Env = append(cmd.Env, "AOF_CLOSE_TIMEOUT=10")
-		c.wantFailure(c.finish(cmd), exitUsage, `AOF_CLOSE_TIMEOUT is "10": it wants a duration with its unit`)
+		c.wantFailure(c.finish(cmd), exitUsage, `AOF_CLOSE_TIMEOUT is "10": it must be a duration with its unit`)
 	}
 	if got := strings.Count(c.ok("cat", "orders"), "\n"); got != 10 {
 		t.Errorf("%d records are left", got)
@@ -184,12 +185,13 @@ func TestConfigShowsWhereTheSettingsComeFrom(t *testing.T) {
 		"when_full      fail     default\n" +
 		"close_timeout  1m0s     --close-timeout\n" +
 		"must_exist     false    default\n" +
-		"the file of settings is FILE\n"
+		"the settings file is FILE\n"
 	got := strings.ReplaceAll(strings.ReplaceAll(r.stdout, file, "FILE"), c.dir, "DIR"+strings.Repeat(" ", len(c.dir)-3))
 	if strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(want), " ") || r.code != exitDone {
 		t.Errorf("exit code %d, got:\n%swant:\n%s", r.code, got, want)
 	}
-	c.wantText(r.stderr, "aof: note: the variable AOF_MAX_BACH is no setting and means nothing here. did you mean AOF_MAX_BATCH?", "the variable AOF_ is no setting")
+	c.wantText(r.stderr, "aof: note: the variable AOF_MAX_BACH is not a setting and is ignored. "+
+		"did you mean AOF_MAX_BATCH?", "the variable AOF_ is not a setting")
 	if report := decode[configReport](t, c.ok("config", "--dir", "x", "--json")); report.DirFrom != "--dir" || report.File != "" || *report.Settings[0].Bytes != 64<<20 || *report.Settings[15].Seconds != 10 {
 		t.Errorf("got %+v", report)
 	}
@@ -201,7 +203,7 @@ func TestConfigShowsSettingsThatDoNotFitTogether(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
 	r := c.run("config", "--hot-file-size", "16KiB", "--max-batch", "16KiB")
-	c.wantFailure(r, exitUsage, "the settings do not fit together: max_batch 16KiB does not fit")
+	c.wantFailure(r, exitUsage, "the settings conflict: max_batch 16KiB does not fit")
 	for _, want := range []string{"max_batch          16KiB", "--max-batch", "max_record         default"} {
 		if !strings.Contains(r.stdout, want) {
 			t.Errorf("it does not show %q:\n%s", want, r.stdout)
@@ -255,7 +257,7 @@ func TestAMistakeInTheFileMakesNoStore(t *testing.T) {
 	c := newCLI(t)
 	for text, want := range map[string][]string{
 		"maxrecord = 1\nmax_bath = 2": {"(did you mean max_record?); line 2: unknown key", "correct the file"},
-		"warm_budget = 1":             {"the settings do not fit together: warm_budget 1 is below 100KiB", "aof config"},
+		"warm_budget = 1":             {"the settings conflict: warm_budget 1 is below 100KiB", "aof config"},
 	} {
 		c.fails(exitUsage, want, "append", "s", "--config", c.file("conf.toml", text))
 	}

@@ -37,6 +37,6 @@ func TestSilentStreamsAreNamed(t *testing.T) {
 		for _, name := range []string{"web3", "wbe*"} {
 			c.fails(exitNotFound, []string{"there is no stream", name}, "ls", "web1", name, "--silent", "1h")
 		}
-		c.fails(exitUsage, []string{"for how long"}, "ls", "--silent", "none")
+		c.fails(exitUsage, []string{"requires a duration"}, "ls", "--silent", "none")
 	})
 }

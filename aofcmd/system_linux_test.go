@@ -145,7 +145,8 @@ func TestAFollowedFileOnAFullDisk(t *testing.T) {
 	}
 	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
 	said := bufio.NewReader(stderr)
-	for _, want := range []string{"no space left on device. The lines wait in the file", "the lines are being sent again"} {
+	for _, want := range []string{"no space left on device. The lines stay in the file", "the lines are " +
+		"being sent again"} {
 		if line, err := said.ReadString('\n'); err != nil || !strings.Contains(line, want) {
 			t.Fatalf("it said %q, %v", line, err)
 		}
@@ -191,7 +192,7 @@ func TestABenchWhereNothingCanBeWrittenSaysSo(t *testing.T) {
 	t.Parallel()
 	c := ten(t)
 	c.readOnly()
-	c.fails(exitUnavailable, []string{"make a directory to measure in"}, "bench")
+	c.fails(exitUnavailable, []string{"create a directory to measure in"}, "bench")
 }
 
 // A store may have more files than a process may have open: those that nobody reads now go for others.

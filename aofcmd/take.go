@@ -16,18 +16,18 @@ func takeCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "promote",
 		Aliases: []string{"take"},
-		Short:   "Make the server that follows take over at once",
-		Long: `Make the aof serve that follows take over now, instead of when the lease has run out. It is
-for somebody who knows that the leader is gone. While the bucket shows signs of life of the
-leader, it refuses with exit code 4. To hand over from a leader that lives, stop that one.
+		Short:   "Make the follower the leader immediately",
+		Long: `Make the follower the leader now, without waiting for the lease to expire. Use it only when you
+know that the leader is down. If the bucket shows that the leader is still active, promote exits
+with 4. For a planned handover, stop the leader instead.
 
-Run it on the machine that follows, or name that machine alone with --server: then it needs
-the right admin. Records that the bucket did not have stay on the disk of the former leader.
+Run it on the follower, or give --server only the follower's URL and use a token with the admin
+permission. Records that were not uploaded are rolled back, and stay on the old leader's disk.
 
-With --json, from is absent if the machine has led before:
+With --json, from is absent if this machine was already the leader:
   {"leader":"logs-2","from":"logs-1"}`,
 		Example: "  aof promote\n  aof promote --server https://logs-2.example:4637",
-		Args:    arguments(0, 0, "no argument"),
+		Args:    arguments(0, 0, "no arguments"),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return take(cmd.Context(), a) },
 	}
 	return a.jsonFlag(cmd)
@@ -42,28 +42,29 @@ func take(ctx context.Context, a *app) error {
 	a.writes = true
 	switch {
 	case a.pair.servers != "":
-		return usagef("give --server the address of the one that follows", "only one machine can take over")
+		return usagef("give --server only the follower's URL", "only one machine can be promoted")
 	case a.server != nil:
 		return a.atServer(ctx)
 	case a.open == nil:
 		return a.elsewhere(ctx, &failure{
-			code: exitUnavailable, what: "no server runs in " + a.dir,
+			code: exitUnavailable, what: "no server is running in " + a.dir,
 			do: "start `aof serve` there with the bucket and the lease of the pair" + runAgain,
 		})
 	case a.open.Options().Lease == 0:
-		return usagef("start it with --lease: see docs/server/failover.md", "this server has no lease, and is no machine of a pair")
+		return usagef("start it with --lease: see docs/server/failover.md",
+			"this server has no lease, so it is not part of a failover pair")
 	}
 	before := a.open.Turn()
 	if wire.RoleOf(&before) != wire.RoleFollows {
 		return a.report(takeReport{Leader: before.Leader}, func(w io.Writer) {
-			fmt.Fprintf(w, "%s leads already\n", before.Leader)
+			fmt.Fprintf(w, "%s is already the leader\n", before.Leader)
 		})
 	}
 	if err := a.open.Take(ctx); err != nil {
 		return takeFailure(err, &before)
 	}
 	r := takeReport{Leader: a.open.Options().Name, From: before.Leader}
-	return a.report(r, func(w io.Writer) { fmt.Fprintf(w, "%s has taken over from %s\n", r.Leader, r.From) })
+	return a.report(r, func(w io.Writer) { fmt.Fprintf(w, "%s has replaced %s as the leader\n", r.Leader, r.From) })
 }
 
 func takeFailure(err error, t *aof.Turn) error {
@@ -76,7 +77,8 @@ func takeFailure(err error, t *aof.Turn) error {
 		why = rest
 	}
 	return &failure{
-		code: exitUnavailable, err: err, what: "this machine has not taken over: " + why,
-		do: "if " + t.Leader + " lives, stop it: that hands over. `aof top` says whether this machine could take over",
+		code: exitUnavailable, err: err, what: "this machine was not promoted: " + why,
+		do: "if " + t.Leader +
+			" is running, stop it to trigger a handover. `aof status` shows whether this machine can become the leader",
 	}
 }

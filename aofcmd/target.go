@@ -197,7 +197,7 @@ func (t *farTarget) ask(ctx context.Context) (aof.Bounds, error) {
 	_, err := t.stream.AppendBatch(ctx, &aof.Batch{Records: make([]aof.Entry, 1), ExpectNext: math.MaxInt64})
 	var other *aof.MismatchError
 	if !errors.As(err, &other) {
-		return aof.Bounds{}, cmp.Or(t.harmless(err), errors.New("the server has taken an append that it had to refuse"))
+		return aof.Bounds{}, cmp.Or(t.harmless(err), errors.New("the server accepted an append that it should have rejected"))
 	}
 	if reads {
 		return t.stream.Bounds(ctx)

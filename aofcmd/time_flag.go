@@ -42,7 +42,8 @@ func (m *moment) Set(s string) error {
 		typed, ok = *start, true
 	}
 	if !ok {
-		return errors.New("wants a time such as '2026-12-15 10:00', 10:00, yesterday, 2026-12-15T10:00:00+01:00, or how long ago, such as 90m, 36h or 7d")
+		return errors.New("must be a time such as '2026-12-15 10:00', 10:00, yesterday or 2026-12-15T10:00:00+01:00, " +
+			"or an age such as 90m, 36h or 7d")
 	}
 	m.text, m.typed, m.set = s, typed, true
 	return nil
@@ -56,7 +57,8 @@ func (m *moment) settle(now time.Time) (how string, err error) {
 	}
 	here, why := zoneHere()
 	if why != "" && m.typed.NeedsZone() {
-		return "", usagef("write the time zone behind the time, such as '2026-12-15 10:00 +01:00' or '10:00 Europe/Berlin'", "%s depends on the time zone, and that of this machine is not known: %s", quoteTime(m.text), why)
+		return "", usagef("add a time zone, as in '2026-12-15 10:00 +01:00' or '10:00 Europe/Berlin'",
+			"%s depends on the time zone, and this machine's zone is unknown: %s", quoteTime(m.text), why)
 	}
 	m.at, how = m.typed.At(now, here, m.meant)
 	if m.typed.IsClock() && (m.at.Before(m.after) || m.typed.EndsSpan) {

@@ -18,25 +18,21 @@ import (
 	"github.com/aof2/aof/internal/human"
 )
 
-const tokenLong = `Make, list, change and revoke the tokens with which a store is used over HTTP (see aof serve).
-
-A token is allowed what its grants say, and nothing else:
-  read:orders      read the records of the stream orders
-  append:logs.*    append to all streams whose names begin with logs.; a * elsewhere is a part of the name
-  list:*           see that there are streams; who may do something with a stream sees it anyway
-  create: trim: delete:   the same for these
-  metrics, watch   read metrics; see how the store is, which the first page of a server shows
-  admin            see and change how the store keeps its records. That is as good as everything: backup
-                   copies all records, and forget deletes them
+const tokenLong = `Manage the tokens that clients use to access a server. A token has only the permissions it is
+granted:
+  read:orders      read the stream orders
+  append:logs.*    append to all streams that start with logs. (* is a wildcard only at the end)
+  list:*           see stream names; any other permission for a stream includes this
+  create: trim: delete:   create, trim or delete the matching streams
+  metrics, watch   read the metrics; see the store's status, as in the web UI and aof status
+  admin            manage storage; this amounts to full access, through backup and forget
   all              everything
-trim, delete and admin count only if the server was started with --remote-admin. On its own socket, the
-owner of the directory needs no token.
+trim, delete and admin work only if the server was started with --remote-admin. The owner of the
+directory needs no token on the local socket.
 
-create prints the secret, which is stored nowhere: the file of the tokens has only its hash. A running server
-knows a new token at once. It may accept a revoked one for some seconds more.
-
-change leaves the secret as it is. What --allow names takes the place of everything that the token was allowed, and
---rename gives it another name. The log of a running server tells of tokens that were created, changed or revoked.
+create prints the secret once; only its hash is stored. A running server accepts a new token
+immediately, but may accept a revoked one for a few more seconds. It logs each change. change
+keeps the secret, and its --allow flags replace all previous grants.
 
 With --json:
   create, change, revoke
@@ -70,7 +66,7 @@ func (a *app) tokenCommand() *cobra.Command {
 	var f tokenFlags
 	cmd := &cobra.Command{
 		Use:       "token create|list|change|revoke [NAME]",
-		Short:     "Make, list, change and revoke tokens for aof serve",
+		Short:     "Create, list, change and revoke access tokens",
 		Long:      tokenLong,
 		Example:   tokenExample,
 		ValidArgs: []string{"create", "list", "change", "revoke"},
@@ -78,14 +74,14 @@ func (a *app) tokenCommand() *cobra.Command {
 		RunE:      func(_ *cobra.Command, args []string) error { return a.token(args, &f) },
 	}
 	cmd.Flags().StringArrayVar(&f.allow, "allow", nil, "a `GRANT` such as read:orders; repeat it for more")
-	cmd.Flags().StringVar(&f.expires, "expires", "", "the `TIME` from which on it is not accepted, or how long from now, such as 90d, or never")
-	cmd.Flags().StringVar(&f.rename, "rename", "", "with change: the `NAME` that the token gets")
-	cmd.Flags().StringVar(&f.file, "tokens", "", "the `FILE` of the tokens; the default is "+tokenfile.Name+" in the directory")
+	cmd.Flags().StringVar(&f.expires, "expires", "", "when the token expires: a `TIME`, a duration such as 90d, or never")
+	cmd.Flags().StringVar(&f.rename, "rename", "", "with change: the token's new `NAME`")
+	cmd.Flags().StringVar(&f.file, "tokens", "", "the token `FILE`; the default is "+tokenfile.Name+" in the directory")
 	return a.jsonFlag(cmd)
 }
 
 func (a *app) token(args []string, f *tokenFlags) error {
-	const how = "`aof token --help` shows how"
+	const how = "see `aof token --help`"
 	missing := checkDir(a.dir, false)
 	if missing != nil && f.file == "" && !errors.Is(missing, aof.ErrNotFound) {
 		return missing
@@ -95,7 +91,7 @@ func (a *app) token(args []string, f *tokenFlags) error {
 		path = filepath.Join(a.dir, tokenfile.Name)
 	}
 	if f.rename != "" && args[0] != "change" {
-		return usagef("use `aof token change NAME --rename NEW`", "--rename is for a token that is there")
+		return usagef("use `aof token change NAME --rename NEW`", "--rename works only with an existing token")
 	}
 	switch {
 	case args[0] == "list" && len(args) == 1:
@@ -103,7 +99,7 @@ func (a *app) token(args []string, f *tokenFlags) error {
 	case args[0] == "create" && len(args) == 2:
 		err := a.createToken(path, args[1], f)
 		if err == nil && missing != nil && f.file == "" {
-			a.note("there is no store in %s yet. The token is for a server that is started there", absolutePath(a.dir))
+			a.note("there is no store in %s yet. The token will work once a server is started there", absolutePath(a.dir))
 		}
 		return err
 	case args[0] == "change" && len(args) == 2:
@@ -115,14 +111,14 @@ func (a *app) token(args []string, f *tokenFlags) error {
 		a.writes = true
 		return a.report(tokenReport{Name: args[1]}, func(w io.Writer) { fmt.Fprintf(w, "revoked %s\n", quoteName(args[1])) })
 	case slices.Contains([]string{"create", "list", "change", "revoke"}, args[0]):
-		return usagef(how, "aof token %s is given %s", args[0], plural(len(args)-1, "name"))
+		return usagef(how, "aof token %s cannot be used with %s", args[0], plural(len(args)-1, "name"))
 	}
-	return usagef(how, "aof token cannot %q", args[0])
+	return usagef(how, "aof token has no action %q", args[0])
 }
 
 func (a *app) createToken(path, name string, f *tokenFlags) error {
 	if len(f.allow) == 0 {
-		return usagef("say it with --allow read:orders, or --allow all", "the token has to be allowed something")
+		return usagef("add a grant, such as --allow read:orders or --allow all", "the token needs at least one permission")
 	}
 	expires, err := parseExpiry(a.note, f.expires)
 	if err != nil {
@@ -141,7 +137,7 @@ func (a *app) createToken(path, name string, f *tokenFlags) error {
 func noteStars(note noter, grants []string) {
 	for _, grant := range grants {
 		if strings.Contains(strings.TrimSuffix(grant, "*"), "*") { // names may have one, but hardly do
-			note("%s is for streams with a * in their names: only at its end does a grant have one for anything", quoteName(grant))
+			note("%s matches a literal * in stream names: * is a wildcard only at the end of a grant", quoteName(grant))
 		}
 	}
 }
@@ -149,7 +145,7 @@ func noteStars(note noter, grants []string) {
 // changeToken changes what the flags name.
 func (a *app) changeToken(path, name string, f *tokenFlags) error {
 	if len(f.allow) == 0 && f.expires == "" && f.rename == "" {
-		return usagef("say it with --allow, --expires or --rename", "nothing is to be changed")
+		return usagef("use --allow, --expires or --rename", "no change was specified")
 	}
 	expires, err := parseExpiry(a.note, f.expires)
 	if err != nil {
@@ -190,7 +186,7 @@ func parseExpiry(note noter, text string) (time.Time, error) {
 	}
 	now, m := time.Now(), moment{meant: human.Next}
 	if err := m.Set(text); err != nil {
-		return time.Time{}, usagef("write it such as --expires 90d or --expires 2027-01-01", "--expires %q %s", text, err)
+		return time.Time{}, usagef("for example: --expires 90d or --expires 2027-01-01", "--expires %q %s", text, err)
 	}
 	how, err := m.settle(now)
 	if err != nil {
@@ -200,7 +196,7 @@ func parseExpiry(note noter, text string) (time.Time, error) {
 		m.at = now.Add(after)
 	}
 	if !m.at.After(now) {
-		return time.Time{}, usagef("give a later time", "--expires %s is over", quoteTime(text))
+		return time.Time{}, usagef("use a later time", "--expires %s is in the past", quoteTime(text))
 	}
 	if how != "" {
 		note("--expires %s: %s", quoteTime(text), how)
@@ -233,11 +229,17 @@ func (a *app) listTokens(path string) error {
 func tokenFailure(path, name string, err error) error {
 	switch {
 	case errors.Is(err, tokenfile.ErrExists):
-		return usagef("choose another name, or revoke that one first", "there is a token %s in %s", quoteName(name), path)
+		return usagef("choose another name, or revoke that one first", "token %s already exists in %s", quoteName(name), path)
 	case errors.Is(err, tokenfile.ErrMissing):
-		return &failure{code: exitNotFound, err: err, what: fmt.Sprintf("there is no token %s in %s", quoteName(name), path), do: "`aof token list` shows those there are"}
+		return &failure{
+			code: exitNotFound, err: err, what: fmt.Sprintf("there is no token %s in %s", quoteName(name), path),
+			do: "`aof token list` lists the tokens",
+		}
 	case errors.Is(err, fs.ErrPermission):
-		return &failure{code: exitUnavailable, err: err, what: plain(err), do: cmp.Or(advised(err), "run this as the user whose file that is")}
+		return &failure{
+			code: exitUnavailable, err: err, what: plain(err),
+			do: cmp.Or(advised(err), "run this as the user who owns that file"),
+		}
 	}
 	return &failure{code: exitUsage, err: err, what: plain(err), do: "`aof token --help` shows how grants are written"}
 }

@@ -29,11 +29,12 @@ func TestATokenIsChanged(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	c.fails(exitNotFound, []string{"there is no token web"}, "token", "change", "web", "--allow", "all")
-	c.fails(exitUsage, []string{"nothing is to be changed", "--rename"}, "token", "change", "shop")
+	c.fails(exitUsage, []string{"no change was specified", "--rename"}, "token", "change", "shop")
 	c.fails(exitUsage, []string{`invalid grant "write:x"`}, "token", "change", "shop", "--allow", "write:x")
 	c.ok("token", "create", "other", "--allow", "all")
-	c.fails(exitUsage, []string{"there is a token other"}, "token", "change", "shop", "--rename", "other")
-	c.fails(exitUsage, []string{"--rename is for a token that is there"}, "token", "create", "x", "--allow", "all", "--rename", "y")
+	c.fails(exitUsage, []string{"token other already exists"}, "token", "change", "shop", "--rename", "other")
+	c.fails(exitUsage, []string{"--rename works only with an existing token"}, "token", "create", "x", "--allow", "all",
+		"--rename", "y")
 	if code := s.stop(); code != exitDone || !strings.Contains(s.stderr.String(), `"msg":"audit: a token was changed","token":"shop","allow":"append:orders read:orders","was":"web","was_allowed":"append:orders"`) {
 		t.Errorf("exit code %d, and the log says\n%s", code, s.stderr.String())
 	}

@@ -25,21 +25,18 @@ import (
 func (a *app) topCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Watch a store that a program has open: is all right, how fast, how full?",
-		Long: `Watch a store that a program has open: whether all is right and what to do if not, how
-much is written and how long that takes, how full the disk and the budgets are, what
-would be lost with the disk, and which streams grow fastest. It is the first screen of
-the page that aof serve has at its address.
+		Short: "Monitor the health, throughput and disk usage of a running store",
+		Long: `Show a running store's health checks, throughput, latency, disk usage, upload backlog and busiest
+streams, as in the web UI. On a terminal, the screen refreshes every two seconds until Ctrl-C.
+Otherwise it is printed once. For an exit code that reflects the store's health, use aof status.
 
-On a terminal it shows all of it anew every two seconds, until Ctrl-C. Otherwise it
-shows it once. The program has to be aof serve, or one that calls aofcmd.ServeLocal or
-aofhttp.ServeLocal. The lines of little bars are the last hour, a minute each, with a dot
-where nobody knows: while no program had the store open, and where that is no aof serve
-and has no aofhttp.History.
+The store must be served by aof serve, or by a program that calls aofcmd.ServeLocal or
+aofhttp.ServeLocal. The charts show the last hour, one bar per minute. A dot means that there is
+no data, because the store was closed or the program has no aofhttp.History.
 
-With --json it prints once what GET /v1/store answers (see docs/reference/http.md).`,
+With --json, it prints the response of GET /v1/store once (see docs/reference/http.md).`,
 		Example: "  aof top\n  aof top --server https://logs.example:4637\n  aof top --json | jq .findings",
-		Args:    arguments(0, 0, "no argument"),
+		Args:    arguments(0, 0, "no arguments"),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.top(cmd.Context()) },
 	}
 	return a.jsonFlag(cmd)
@@ -93,9 +90,10 @@ func (o *onlooker) ask(ctx context.Context, path string, v any) error {
 	p := &aofhttp.Problem{}
 	if err := dec.Decode(p); err != nil || p.Detail == "" {
 		if to := res.Header.Get("Location"); to != "" {
-			return fmt.Errorf("the answer is %s, and leads to %.200s: if that is the server, name it with --server", res.Status, to)
+			return fmt.Errorf("the response is %s, redirecting to %.200s: if that is the server, use it with --server",
+				res.Status, to)
 		}
-		return fmt.Errorf("the answer is %s", res.Status)
+		return fmt.Errorf("the response is %s", res.Status)
 	}
 	return p
 }
@@ -185,7 +183,10 @@ func (a *app) explainTop(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.As(err, &refused):
-		return &failure{code: exitUnavailable, err: err, what: refused.Detail, do: "`aof token create NAME --allow watch` makes a token that may look"}
+		return &failure{
+			code: exitUnavailable, err: err, what: refused.Detail,
+			do: "`aof token create NAME --allow watch` creates a token with the required permission",
+		}
 	case a.server != nil:
 		return a.explainServer(err)
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED):

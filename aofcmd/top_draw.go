@@ -76,7 +76,7 @@ func (s *sight) draw(w io.Writer) {
 		}
 	}
 	if s.silent != "" {
-		fmt.Fprintf(w, "NO ANSWER  %s\n\n", human.Visible(s.silent))
+		fmt.Fprintf(w, "NO RESPONSE  %s\n\n", human.Visible(s.silent))
 	}
 	if len(n.Findings) == 0 && s.silent == "" {
 		fmt.Fprint(w, "All is well.\n")
@@ -156,11 +156,11 @@ func (s *sight) drawRoom(w io.Writer) {
 	level("disk", n.DiskSize-n.DiskFree, n.DiskSize)
 	table(w, rows...)
 	if n.FullSeconds > 0 {
-		fmt.Fprintf(w, "full in %s, if it goes on like this\n", spanText(lasting(n.FullSeconds), time.Minute))
+		fmt.Fprintf(w, "full in %s at the current rate\n", spanText(lasting(n.FullSeconds), time.Minute))
 	}
 	switch {
 	case !n.Bucket:
-		fmt.Fprintln(w, "no bucket: everything is on this disk alone")
+		fmt.Fprintln(w, "no bucket: all records are only on this disk")
 	case n.OnlyRecords > 0:
 		fmt.Fprintf(w, "%s would be lost with the disk\n", plural(n.OnlyRecords, "record"))
 	}

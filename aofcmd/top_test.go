@@ -17,7 +17,8 @@ func TestTopShowsAStoreThatIsServed(t *testing.T) {
 	}
 	s := c.serve()
 	s.gives(201, "POST", "/v1/streams/orders/records?create=true", "a")
-	for _, want := range []string{"All is well.", "append p99", "no bucket: everything is on this disk alone", "orders "} {
+	for _, want := range []string{"All is well.", "append p99", "no bucket: " +
+		"all records are only on this disk", "orders "} {
 		if out := c.ok("top"); !strings.Contains(out, want) {
 			t.Errorf("it does not say %q: %s", want, out)
 		}
@@ -78,7 +79,7 @@ func TestTopSaysWhatIsNotKnown(t *testing.T) {
 	}
 	draws("-/s")
 	s.now.FullSeconds, s.now.Store = 0.1, wire.Store{Bucket: true, OnlyRecords: 1} // which is not "none"
-	draws("full in 1m, if")
+	draws("full in 1m at")
 	draws("1 record would be lost with the disk")
 	draws(strings.Repeat("·", 10) + strings.Repeat(" ", 20) + strings.Repeat("·", 20) + "    █")
 	s.now.Second = &wire.Rates{Records: 12}

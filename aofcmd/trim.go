@@ -18,18 +18,14 @@ func (a *app) trimCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trim STREAM {--before SEQ | --older-than TIME}",
 		Short: "Remove the oldest records of a stream",
-		Long: `Remove all records of a stream with a seq below SEQ, for good. SEQ may be the seq of the
-next record: then the stream is empty, and its seqs continue. trim waits until the space
-of all files that hold no other records is free; the file that is being appended to stays.
+		Long: `Permanently remove the records of a stream with a sequence number below SEQ. If SEQ is the next
+sequence number, the stream becomes empty and its numbering continues. --older-than removes exactly
+the records accepted before TIME, whereas aof retention may keep records for longer than its limit.
 
---older-than removes the records that the store accepted before TIME, such as 90d ago, to the
-record. A limit that aof retention sets removes them by itself, but may keep them for longer.
+trim waits until the files with no other records are freed, except for the open journal file. On a
+terminal, it asks for confirmation unless you use --yes.
 
-With --dry-run, it only says which records that would be. On a terminal, it says so too, and
-asks before it removes them; --yes is the answer for those who know.
-
-With --json, first is the oldest record left, or next if there is none, and freed is the
-disk space that was freed, in bytes:
+With --json, first is the oldest remaining record (or next), and freed is the disk space in bytes:
   {"stream":"s","removed":999,"first":1000,"next":2001,"freed":67108864}
   {"stream":"s","removed":999,"first":1000,"next":2001,"freed":0,"dry_run":true}`,
 		Example: "  aof trim orders --before 1000 --dry-run\n  aof trim orders --before 1000\n  aof trim orders --older-than 90d --json",
@@ -39,10 +35,11 @@ disk space that was freed, in bytes:
 				return err
 			}
 			if what.before.set == what.olderThan.set {
-				return usagef("for example: aof trim STREAM --before 1000", "aof trim wants --before SEQ or --older-than TIME")
+				return usagef("for example: aof trim STREAM --before 1000", "aof trim requires --before SEQ or --older-than TIME")
 			}
 			if time.Until(what.olderThan.at) > time.Minute { // clocks of machines differ
-				return usagef("--older-than 0s removes everything", "--older-than %s lies in the future", quoteTime(what.olderThan.text))
+				return usagef("--older-than 0s removes everything", "--older-than %s is in the future",
+					quoteTime(what.olderThan.text))
 			}
 			plan := func(v *aof.View) error { return a.wouldTrim(cmd.Context(), v, args[0], &what) }
 			if dry {
@@ -59,9 +56,9 @@ disk space that was freed, in bytes:
 			})
 		},
 	}
-	cmd.Flags().Var(&what.before, "before", "the seq of the oldest record to keep")
-	cmd.Flags().Var(&what.olderThan, "older-than", "remove what was accepted before this time, such as 90d ago")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say which records would be removed")
+	cmd.Flags().Var(&what.before, "before", "the sequence number of the oldest record to keep")
+	cmd.Flags().Var(&what.olderThan, "older-than", "remove records accepted before this time, such as 90d")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show which records would be removed")
 	yesFlag(cmd, &yes)
 	forceFlag(cmd, &force)
 	return a.jsonFlag(a.changeFlags(cmd))
@@ -88,7 +85,7 @@ func inReach(name string, before aof.Seq, b aof.Bounds) error {
 		return nil
 	}
 	return usagef(fmt.Sprintf("--before %d removes everything", b.Next),
-		"--before %d lies in the future of stream %s: its next record will be seq %d", before, quoteName(name), b.Next)
+		"--before %d is beyond the end of stream %s: its next record will be seq %d", before, quoteName(name), b.Next)
 }
 
 type trimReport struct {
@@ -113,7 +110,8 @@ func (a *app) wouldTrim(ctx context.Context, v *aof.View, name string, what *tri
 	first = max(first, b.First)
 	report := trimReport{Stream: name, Removed: uint64(first - b.First), First: first, Next: b.Next, DryRun: true}
 	return a.report(report, func(w io.Writer) {
-		fmt.Fprintf(w, "%s: %s would be removed (%s), and left: %s\n", quoteName(name), plural(report.Removed, "record"), seqRange(b.First, first-1), seqRange(first, b.Durable))
+		fmt.Fprintf(w, "%s: %s would be removed (%s), leaving %s\n", quoteName(name), plural(report.Removed, "record"),
+			seqRange(b.First, first-1), seqRange(first, b.Durable))
 		fmt.Fprint(w, a.clock.cameText(ctx, v, name, b.First, min(first-1, b.Durable)))
 		fmt.Fprint(w, unsentText(v.Sending(), name, b.First, min(first-1, b.Durable)))
 	})
@@ -139,7 +137,8 @@ func (a *app) trim(ctx context.Context, s *aof.Store, name string, what *trimmed
 	now := stream.Bounds()
 	report := trimReport{name, uint64(now.First - old.First), now.First, now.Next, freed, false}
 	return errors.Join(late, a.report(report, func(w io.Writer) {
-		fmt.Fprintf(w, "%s: %s removed, what is left: %s\n", quoteName(name), plural(report.Removed, "record"), seqRange(now.First, now.Durable))
+		fmt.Fprintf(w, "%s: %s removed, leaving %s\n", quoteName(name), plural(report.Removed, "record"),
+			seqRange(now.First, now.Durable))
 		freedText(w, freed, report.Removed)
 	}))
 }

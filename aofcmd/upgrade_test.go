@@ -49,8 +49,8 @@ func newReleased(t *testing.T) *cli {
 // Whoever changes a store of an earlier version is told once, on stderr, that earlier versions refuse it from then on.
 func TestAnUpgradeIsTold(t *testing.T) {
 	t.Parallel()
-	const told = "aof: note: an earlier version of aof wrote this store, and now it has a newer format, " +
-		"which versions before this one cannot open. The way back is a backup made before that\n"
+	const told = "aof: note: this store was upgraded to a newer format, " +
+		"which earlier versions of aof cannot open. To downgrade, use a backup from before the upgrade\n"
 	for _, line := range []string{
 		"append orders --json", "seal --json", "trim orders --before 3 --json", "rm orders --json", "forget orders --json",
 		"retention set orders --max-records 5 --json", "upload --json --cold BUCKET",

@@ -19,40 +19,28 @@ import (
 func (a *app) uploadCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "upload [STREAM]",
-		Short: "Upload everything to the bucket and wait until it is there",
-		Long: `Seal every file that holds records, cut them into packs, and upload all packs that are not
-in the bucket yet. When upload exits with 0, the bucket has every record that was accepted
-before, and aof restore can bring all of them back. With STREAM it does the same, and also
-says up to which record the bucket has that stream.
+		Short: "Upload all records to the bucket now",
+		Long: `Seal the journal, compress it into packs, and upload them to the bucket (--cold) now. A running
+program also does this automatically. After exit code 0, aof restore can recover every record
+accepted before the command. With STREAM, it also reports that stream's last uploaded record. An
+interrupted upload continues on the next run.
 
-Packs are uploaded automatically while a program has the store open; use this verb to do
-it at a moment of your choice. The bucket is that of the setting cold. If upload is
-interrupted, what was uploaded stays there, and the next upload continues. Objects of
-packs that are no longer needed are deleted; if one cannot be, that is a note, not a
-failure.
+upload then deletes obsolete objects, lists the bucket, and uploads missing objects again if they
+are on the disk. If the bucket's URL has changed and objects with no other copy are missing, it
+changes nothing until you have copied them.
 
-A store that has uploaded before refuses an empty bucket, because that usually means that
-the bucket is not mounted or that the name is wrong. If the previous bucket is lost, is to
-be abandoned, or was taken by a restore, use --new-bucket: everything is uploaded again to
-the empty one. Records that are only in the previous bucket have to be brought back to the
-disk first, with aof hydrate. A running program that was given the empty bucket takes it
-with --adopt, which refuses while records on the disk are damaged.
+A store that has uploaded before refuses an empty bucket, which usually means a wrong URL or an
+unmounted disk. To replace the bucket, first hydrate the records that are only in the old one, and
+then use --new-bucket. A running program that was given the empty bucket needs --adopt instead,
+which fails while local records are damaged.
 
-If a copy of this store was used with the same bucket, or a store was restored from it, the
-bucket is theirs. --adopt takes it back, if it has the objects that this directory needs; the
-other store can no longer change it. Records that this directory lacks are dropped from the
-bucket: save them first, with aof cat --bucket. --adopt also confirms that a store which was
-copied or moved has no other copy in use, so that the bucket need not keep what another one
-may need. And it writes the object "owner" anew if that is gone; remove a damaged one first.
+--adopt reclaims a bucket from a copy or a restore of this store, if it has the objects that this
+directory needs. Records that this directory lacks are removed from the bucket, so save them first
+with aof cat --bucket. --adopt also confirms that no other copy of a moved or copied store is in
+use, and recreates a missing manifest (the object "owner"); delete a damaged one first.
 
-At the end, upload lists the bucket to check that every object is there. What is missing and
-on the disk is uploaded again; for the rest, upload says how much it is. If the bucket is at
-another address than before, it may be an incomplete copy. If it lacks objects that exist
-nowhere else, nothing is changed there until the rest has been copied.
-
-With --json, packs and bytes are what this command uploaded, and bucket_packs and
-bucket_bytes what the bucket now has of the store. stream and last, its newest record, are
-present with STREAM, and objects_left only if objects could not be deleted:
+With --json, packs and bytes count this upload, and bucket_packs and bucket_bytes the total. stream
+and last are present with STREAM, and objects_left if obsolete objects could not be deleted:
   {"stream":"s","last":900,"packs":2,"bytes":9000,"bucket_packs":12,
    "bucket_bytes":90000,"objects_left":1,"seconds":0.2}`,
 		Example: "  aof upload --cold s3://backups/orders\n  AOF_COLD=file:///mnt/bucket aof upload orders --json",
@@ -68,7 +56,7 @@ present with STREAM, and objects_left only if objects could not be deleted:
 			return a.upload(cmd.Context(), args[0])
 		},
 	}
-	cmd.Flags().BoolVar(&a.adopt, "adopt", false, "take the bucket for this directory, whoever has it")
+	cmd.Flags().BoolVar(&a.adopt, "adopt", false, "claim the bucket for this directory, even if another store owns it")
 	cmd.Flags().BoolVar(&a.newBucket, "new-bucket", false, "accept an empty bucket in place of the previous one")
 	return a.jsonFlag(a.changeFlags(cmd))
 }
@@ -106,7 +94,8 @@ func (a *app) upload(ctx context.Context, name string) error {
 			return noBucket("nothing can be uploaded")
 		}
 		if a.settings.Given.HotOnly {
-			return usagef("leave out hot_only. `aof config` shows where it comes from", "nothing can be uploaded, because hot_only keeps files from being cut into packs")
+			return usagef("turn off hot_only. `aof config` shows where it is set",
+				"nothing can be uploaded, because hot_only prevents compression into packs")
 		}
 		var last *aof.Seq
 		if name != "" {
@@ -128,7 +117,8 @@ func (a *app) upload(ctx context.Context, name string) error {
 		report.Stream, report.Last = name, last
 		report.beside = serve.IsBeside(s.Options().Cold.Address(), a.localDir())
 		if err == nil {
-			report.Left, report.why = gone.wait(ctx, s, func(left int) { p.show("upload: all is there; %s to be deleted", plural(left, "object")) })
+			report.Left, report.why = gone.wait(ctx, s,
+				func(left int) { p.show("upload: complete; %s to be deleted", plural(left, "object")) })
 		}
 		return err
 	})
@@ -141,7 +131,7 @@ func (a *app) upload(ctx context.Context, name string) error {
 		report.anew = uploaded.Load()
 	}
 	if report.Left > 0 {
-		a.note("%s left in the bucket that nothing needs any more: %s", isAre(uint64(report.Left), "object"), plain(report.why))
+		a.note("%s obsolete but still in the bucket: %s", isAre(uint64(report.Left), "object"), plain(report.why))
 	}
 	return a.report(report, report.text)
 }
@@ -159,7 +149,10 @@ func uploadAll(ctx context.Context, s *aof.Store) error {
 		return err
 	}
 	if missing, err = s.MissingObjects(ctx); len(missing) > 0 {
-		return &failure{code: exitDamage, what: missingText(missing), do: cmp.Or(wayOut(missing[len(missing)-1].Key), copyRest+". All else is there")}
+		return &failure{
+			code: exitDamage, what: missingText(missing),
+			do: cmp.Or(wayOut(missing[len(missing)-1].Key), copyRest+". Everything else is uploaded"),
+		}
 	}
 	return err
 }
@@ -181,7 +174,7 @@ func ifIncomplete(err error) error {
 	if !is {
 		return err
 	}
-	do := copyRest + ". If they are lost, `aof upload --new-bucket` goes on without them"
+	do := copyRest + ". If they are lost, `aof upload --new-bucket` continues without them"
 	return &failure{code: exitDamage, what: missingText(lacks.Objects), do: do, err: err}
 }
 
@@ -190,15 +183,15 @@ func (r *uploadReport) explain(err error) error {
 	if err = ifIncomplete(err); r.Packs == 0 {
 		return err
 	}
-	far := fmt.Sprintf("%s, %s, came into the bucket before", plural(r.Packs, "pack"), sizeText(r.Bytes))
-	return &stoppedError{far: far, do: "`aof upload` goes on from there", err: err}
+	far := fmt.Sprintf("%s, %s, uploaded so far", plural(r.Packs, "pack"), sizeText(r.Bytes))
+	return &stoppedError{far: far, do: "run `aof upload` again to continue", err: err}
 }
 
 func (r uploadReport) text(w io.Writer) {
 	there := fmt.Sprintf("%s, %s", plural(r.BucketPacks, "pack"), sizeText(r.BucketBytes))
 	switch {
 	case r.anew > 0:
-		fmt.Fprintf(w, "uploaded %s; all is in the new bucket, %s\n", plural(r.anew, "pack"), there)
+		fmt.Fprintf(w, "uploaded %s; the new bucket has everything, %s\n", plural(r.anew, "pack"), there)
 	case r.Packs == 0:
 		fmt.Fprintf(w, "nothing to upload: the bucket has everything, %s\n", there)
 	default:

@@ -31,7 +31,7 @@ func checkVerb(root *cobra.Command, args []string) error {
 			verbs = append(verbs, c.Name())
 		}
 	}
-	return usagef(human.Suggest("`aof %s`", word, verbs, "`aof --help` lists the verbs"), "unknown verb %q", word)
+	return usagef(human.Suggest("`aof %s`", word, verbs, "`aof --help` lists the commands"), "unknown command %q", word)
 }
 
 // firstWord is the first argument that is neither a flag nor the value of one of the root.
@@ -74,8 +74,8 @@ func flagError(cmd *cobra.Command, err error) error {
 
 func helpCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
-		Use:   "help [VERB]",
-		Short: "Explain a verb",
+		Use:   "help [COMMAND]",
+		Short: "Show the help for a command",
 
 		ValidArgsFunction: completeVerbs,
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -84,7 +84,7 @@ func helpCommand(root *cobra.Command) *cobra.Command {
 			}
 			cmd, _, err := root.Find(args)
 			if err != nil {
-				return usagef("`aof --help` lists the verbs", "%s", err)
+				return usagef("`aof --help` lists the commands", "%s", err)
 			}
 			return outputError(cmd.Help())
 		},
@@ -101,13 +101,13 @@ func arguments(least, most int, names string) cobra.PositionalArgs {
 		}
 		switch {
 		case len(args) < least:
-			return usagef(help, "%s wants %s", cmd.CommandPath(), names)
+			return usagef(help, "%s requires %s", cmd.CommandPath(), names)
 		case most >= 0 && len(args) > most:
 			extra := make([]string, 0, len(args)-most)
 			for _, arg := range args[most:] {
 				extra = append(extra, quoteName(arg))
 			}
-			return usagef(help, "%s does not know what to do with %s", cmd.CommandPath(), strings.Join(extra, " "))
+			return usagef(help, "%s: unexpected argument %s", cmd.CommandPath(), strings.Join(extra, " "))
 		}
 		return nil
 	}
@@ -135,7 +135,7 @@ func (n *number) Type() string { return "N" }
 func (n *number) Set(s string) error {
 	v, err := strconv.ParseUint(s, 10, 64)
 	if err != nil || v < n.least {
-		return fmt.Errorf("wants a whole number, %d or more", n.least)
+		return fmt.Errorf("must be a whole number, %d or more", n.least)
 	}
 	n.value, n.set = v, true
 	return nil
@@ -155,7 +155,7 @@ func (o *oneOf) Type() string { return strings.Join(o.choices, "|") }
 // Set parses a value from the command line.
 func (o *oneOf) Set(s string) error {
 	if s = strings.ToLower(s); !slices.Contains(o.choices, s) {
-		return fmt.Errorf("wants one of: %s", strings.Join(o.choices, ", "))
+		return fmt.Errorf("must be one of: %s", strings.Join(o.choices, ", "))
 	}
 	o.value = s
 	return nil

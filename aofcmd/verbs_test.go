@@ -169,11 +169,13 @@ func TestSealTrimAndRmReport(t *testing.T) {
 	t.Parallel()
 	c := ten(t)
 	// How much disk space has been freed by then depends on how far the store has got beside the command.
-	c.wantText(c.ok("trim", "orders", "--before", "3"), "orders: 2 records removed, what is left: seq 3 to 10\n", "disk space")
-	if got, want := c.ok("trim", "orders", "--before", "2"), "orders: 0 records removed, what is left: seq 3 to 10\n"; got != want {
+	c.wantText(c.ok("trim", "orders", "--before", "3"), "orders: 2 records removed, leaving seq 3 to 10\n", "disk space")
+	if got, want := c.ok("trim", "orders", "--before",
+		"2"), "orders: 0 records removed, leaving seq 3 to 10\n"; got != want {
 		t.Errorf("trimming again: got %q, want %q", got, want)
 	}
-	c.fails(exitUsage, []string{"--before 12 lies in the future of stream orders: its next record will be seq 11", "--before 11 removes everything"}, "trim", "orders", "--before", "12")
+	c.fails(exitUsage, []string{"--before 12 is beyond the end of stream orders: " +
+		"its next record will be seq 11", "--before 11 removes everything"}, "trim", "orders", "--before", "12")
 	trimmed := decode[trimReport](t, c.ok("trim", "orders", "--before", "11", "--json"))
 	if want := (trimReport{"orders", 8, 11, 11, trimmed.Freed, false}); trimmed != want {
 		t.Errorf("trimming to empty: got %+v, want %+v", trimmed, want)
@@ -190,7 +192,8 @@ func TestSealTrimAndRmReport(t *testing.T) {
 	if got := c.ok("cat", "orders", "--from", "1"); got != "new\n" {
 		t.Errorf("the stream made again holds %q", got)
 	}
-	if got, want := c.ok("rm", "orders"), "orders: deleted with 1 record; it was stream 2\nno disk space was freed yet: the files with these records are still needed, or new ones took the space\n"; got != want {
+	if got, want := c.ok("rm", "orders"), "orders: deleted with 1 record; its ID was 2\nno disk space was freed yet: "+
+		"the files with these records are still needed, or new files have used the space\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

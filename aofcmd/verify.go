@@ -21,39 +21,27 @@ func (a *app) verifyCommand() *cobra.Command {
 	objects := false
 	cmd := &cobra.Command{
 		Use:   "verify [STREAM]",
-		Short: "Check every checksum and show exactly what is damaged",
-		Long: `Read the whole store including packs, or a single stream, and check every checksum. If
-something does not verify, verify prints the exact range of each damage and exits with 1.
-Usually all other records can still be read; if damage hides records and it is not known
-whose or how many, verify says so. It takes no lock, changes nothing, and checks the state
-at the moment it starts. If all is intact, aof serve no longer tells of damage from before.
+		Short: "Verify checksums and report damage",
+		Long: `Check every checksum in the store, or in one stream. If there is damage, verify prints each damaged
+range, and what remains of up to 1,000 affected commits, and exits with 1. All other records are
+normally still readable; verify reports if the damage may hide more. It takes no lock and changes
+nothing. A clean result clears a running server's earlier damage warnings.
 
-Packs that are only in the bucket are not read, and verify says how many there are. Use
---tier all to read them, from the bucket of the setting cold, and what a restore begins with:
-the object "owner" and the snapshot that it names.
+Packs that are only in the bucket are read only with --tier all, which also checks the manifest
+(the object "owner") and its snapshot. --objects reads just those two, and lists the bucket to check
+that every object exists with the right size. That needs one request per thousand objects.
 
-If damaged records were of commits, verify names what is left of each, for up to 1,000 commits.
-A commit near the damage is also named if a part of it was trimmed or deleted.
-
-With --objects, verify only lists the bucket, to check that every object is there and has the
-right size. That takes one request for a thousand objects, and reads nothing but those two,
-not even on the disk.
-
-Files are journal files. Records that are in a journal file and in a pack are read in both
-and count once; their frames and bytes count in each.
-
-With --json, not_read counts packs that are only in the bucket. A length of 0 is a position
-or a whole file. stream, first and last are absent if it is not known whose bytes these
-were. read_only is why the store accepts no appends, and is absent if it does. hidden says
-that damage may hide records. torn_bytes were written after the end and never acknowledged,
-which is not damage:
+With --json, files counts journal files, and not_read the packs that are only in the bucket. A
+record in both a journal file and a pack counts once, but its frames and bytes count twice. A length
+of 0 means a position or a whole file. stream, first and last are absent if unknown. read_only is
+present if the store rejects appends, and hidden if damage may hide records. torn_bytes belong to an
+unacknowledged write, and are not damage:
   {"dir":"d","snapshot":false,"streams":["s"],"ok":false,"files":1,"packs":0,
    "frames":2,"records":3,"bytes":4280,"not_read":0,"damage":[{"file":"journal/0000000000000001.aof",
    "offset":4200,"length":80,"stream":"s","first":1,"last":2,"problem":"why"}],
    "commits":[{"place":7,"time":"2026-01-02T03:04:05.678Z","records":2,"lacks":1,
-   "left":[{"stream":"t","first":4,"last":4}]}],
-   "read_only":"why","hidden":true,"torn_bytes":0}
-With --objects, has is -1 for an object that does not exist, and want for one that is damaged:
+   "left":[{"stream":"t","first":4,"last":4}]}],"read_only":"why","hidden":true,"torn_bytes":0}
+With --objects, has is -1 for a missing object, and want is -1 for a damaged one:
   {"dir":"d","snapshot":false,"ok":false,"objects":12,"bytes":90000,
    "missing":[{"key":"packs/1-1.pack.zst","want":9000,"has":-1}]}`,
 		Example: "  aof verify\n  aof verify --tier all --cold s3://backups/orders\n  aof verify --objects\n  aof verify orders --json | jq .damage",
@@ -66,7 +54,7 @@ With --objects, has is -1 for an object that does not exist, and want for one th
 			}
 			a.checks = true
 			if objects && (len(args) > 0 || cmd.Flags().Changed("tier")) {
-				return usagef("leave them out", "--objects lists the whole bucket and reads no records: it goes with neither STREAM nor --tier")
+				return usagef("omit them", "--objects checks the whole bucket, so it cannot be used with STREAM or --tier")
 			}
 			if objects {
 				return a.verifyObjects(cmd.Context())
@@ -159,7 +147,7 @@ func (r *verifyReport) advise(packs []aof.PackInfo) {
 // wayFor is how damage is mended from what the store has itself, "" if it cannot be.
 func (r *verifyReport) wayFor(d wire.Damage, packs []aof.PackInfo) string {
 	if strings.HasPrefix(d.File, "snapshot/") {
-		return "the store does not use a damaged file in snapshot/, and replaces it after the next restart and append"
+		return "the store ignores a damaged file in snapshot/, and replaces it after the next restart and append"
 	}
 	isDamaged := func(file string) bool {
 		return slices.ContainsFunc(r.Damage, func(d wire.Damage) bool { return d.File == file })
@@ -171,7 +159,8 @@ func (r *verifyReport) wayFor(d wire.Damage, packs []aof.PackInfo) string {
 	case isDamaged(packs[i].Path) && isDamaged(packs[i].Key):
 		return ""
 	case d.File == packs[i].Key:
-		return "the disk has the pack of " + d.File + " whole: remove that object if it is there, and `aof upload` puts it again"
+		return "the disk has an intact copy of " + d.File +
+			": delete that object if it exists, and run `aof upload` to replace it"
 	}
 	stream := ""
 	for _, run := range packs[i].Runs {
@@ -180,7 +169,7 @@ func (r *verifyReport) wayFor(d wire.Damage, packs []aof.PackInfo) string {
 	if stream == "" {
 		return ""
 	}
-	return "the bucket has copies of damaged packs: `" + commandFor("hydrate", stream) + "` fetches them again"
+	return "the bucket has copies of damaged packs: `" + commandFor("hydrate", stream) + "` downloads them again"
 }
 
 // mostWays is how many ways to mend damage are named at a time.
@@ -192,31 +181,34 @@ func (r *verifyReport) verdict() error {
 	behind := ""
 	for _, d := range r.rest {
 		if d.First > 0 && d.Stream != "" {
-			behind = "`" + commandFor("cat", d.Stream, "--keep-going") + "` passes over the damage"
+			behind = "`" + commandFor("cat", d.Stream, "--keep-going") + "` skips the damage"
 			break
 		}
 	}
 	switch {
 	case r.away:
-		f.do = "the bucket has no object of this store: see that --cold or the settings name the right one, and that it is mounted"
+		f.do = "the bucket has no objects of this store: check that --cold or the cold setting is correct, " +
+			"and that the bucket is mounted"
 	case r.Hidden && len(r.Damage) == 0:
-		f.what = "nothing that is known of stream " + quoteName(r.Streams[0]) + " is damaged, but damage elsewhere may hide records of it"
+		f.what = "the known records of stream " + quoteName(r.Streams[0]) +
+			" are intact, but damage elsewhere may hide others"
 		f.do = saveFirst + ". `aof verify` shows what is damaged"
 	case r.Hidden:
-		f.what += ", and records may be hidden there: whose and how many is not known"
-		f.do = saveFirst + ". What `aof ls` still shows can be read, and " + readAlone
+		f.what += ", and the damage may hide an unknown number of records of any stream"
+		f.do = saveFirst + ". The records that `aof ls` shows can still be read, and " + readAlone
 	case r.OK:
 		return nil
 	default:
 		ways := r.ways[:min(len(r.ways), mostWays):min(len(r.ways), mostWays)]
 		if behind != "" {
-			ways = append(ways, "all other records can be read: "+behind+". "+r.elsewhere()+" takes the rest from a backup")
+			ways = append(ways, "all other records can be read: "+behind+". "+r.elsewhere()+" recovers the rest from a backup")
 		} else if len(r.rest) > 0 {
-			ways = append(ways, "no record is harmed, all can be read, and the store can stay in use. "+r.elsewhere()+" takes whole files from a backup")
+			ways = append(ways,
+				"no record is damaged, and the store can stay in use. "+r.elsewhere()+" replaces the damaged files from a backup")
 		}
 		inObject := func(d wire.Damage) bool { return d.First > 0 && strings.HasPrefix(d.File, "packs/") }
 		if slices.ContainsFunc(r.rest, inObject) {
-			ways = append(ways, "If only one byte of an object has changed, `aof hydrate STREAM` brings all its records back")
+			ways = append(ways, "If only one byte of an object is corrupt, `aof hydrate STREAM` recovers all its records")
 		}
 		f.do = strings.Join(ways, ". ")
 	}
@@ -225,9 +217,9 @@ func (r *verifyReport) verdict() error {
 
 // elsewhere is the command that mends from a backup.
 func (r *verifyReport) elsewhere() string {
-	mend := "`aof mend BACKUP`"
+	mend := "`aof repair BACKUP`"
 	if slices.ContainsFunc(r.Damage, func(d wire.Damage) bool { return strings.HasPrefix(d.File, "packs/") }) {
-		mend = "`aof mend BACKUP --tier all`"
+		mend = "`aof repair BACKUP --tier all`"
 	}
 	return mend
 }
@@ -265,10 +257,10 @@ func (r verifyReport) text(w io.Writer) {
 		fmt.Fprintf(w, "%s in the bucket only and not read: `aof verify --tier all` reads the bucket too\n", isAre(uint64(r.NotRead), "pack"))
 	}
 	if r.ReadOnly != "" {
-		fmt.Fprintf(w, "the store takes no appends: %s\n", r.ReadOnly)
+		fmt.Fprintf(w, "the store is read-only: %s\n", r.ReadOnly)
 	}
 	if r.Torn > 0 {
-		fmt.Fprintf(w, "behind the end lie %s that were written and never acknowledged: no damage\n", plural(r.Torn, "byte"))
+		fmt.Fprintf(w, "the journal ends with %s of an unacknowledged write, which is not damage\n", plural(r.Torn, "byte"))
 	}
 }
 
@@ -287,7 +279,7 @@ func damageText(d wire.Damage) string {
 	case d.Stream != "":
 		s += ", stream " + quoteName(d.Stream)
 	case d.First > 0:
-		s += ", a stream that is not known"
+		s += ", unknown stream"
 	}
 	if d.First > 0 {
 		s += ", " + seqRange(d.First, d.Last)

@@ -54,7 +54,7 @@ func (c *brokenCommit) String() string {
 	if more := len(c.Left) - mostParts; more > 0 {
 		left = append(left, plural(more, "more part"))
 	}
-	return fmt.Sprintf("the commit of %s lacks %d of its %s; left are %s", c.Time.Format(time.RFC3339Nano), c.Lacks,
+	return fmt.Sprintf("the commit of %s lacks %d of its %s; remaining: %s", c.Time.Format(time.RFC3339Nano), c.Lacks,
 		plural(c.Records, "record"), strings.Join(left, "; "))
 }
 
@@ -78,7 +78,7 @@ func brokenCommits(ctx context.Context, v *aof.View, damage []aof.Damage, bucket
 		}
 		var err error
 		if broken, err = appendBroken(ctx, broken, v, s, bucket); err != nil {
-			return broken, fmt.Errorf("look for the commits of the damaged records: %w", err)
+			return broken, fmt.Errorf("find the commits of the damaged records: %w", err)
 		}
 	}
 	return broken, nil

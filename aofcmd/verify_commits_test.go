@@ -30,7 +30,7 @@ func TestVerifyNamesTheCommitOfADamagedRecord(t *testing.T) {
 	path, at := c.find("second credit")
 	c.write(path, at, []byte("S"))
 
-	const says = "lacks 1 of its 3 records; left are stream from, seq 3 to 4\n"
+	const says = "lacks 1 of its 3 records; remaining: stream from, seq 3 to 4\n"
 	if r := c.run("verify"); r.code != exitDamage || !strings.Contains(r.stdout, says) {
 		t.Errorf("exit code %d:\n%s%s", r.code, r.stdout, r.stderr)
 	}

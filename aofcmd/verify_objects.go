@@ -31,7 +31,8 @@ func (a *app) verifyObjects(ctx context.Context) error {
 	}
 	var found []aof.KnownDamage
 	for _, o := range report.Missing {
-		found = append(found, aof.KnownDamage{Damage: aof.Damage{File: o.Key, Length: o.Want, Problem: "the object is missing, or not as it was put"}})
+		found = append(found, aof.KnownDamage{Damage: aof.Damage{File: o.Key, Length: o.Want, Problem: "the object is " +
+			"missing, or differs from what was uploaded"}})
 	}
 	a.tellFound(ctx, found, report.Snapshot) // or the program would count them as copies, and remove its own
 	report.OK = len(report.Missing) == 0
@@ -39,7 +40,7 @@ func (a *app) verifyObjects(ctx context.Context) error {
 	if report.OK {
 		return unwritten
 	}
-	do := "run `aof upload`, which puts there again what lies on this disk too. Then " + copyRest
+	do := "run `aof upload` to replace the objects that are also on this disk. Then " + copyRest
 	if way := wayOut(report.Missing[len(report.Missing)-1].Key); way != "" && len(report.Missing) == 1 {
 		do = way
 	} else if way != "" {
@@ -68,7 +69,7 @@ func (r objectsReport) text(w io.Writer) {
 	for _, o := range r.Missing {
 		switch {
 		case isTail(o.Key):
-			fmt.Fprintf(w, "missing, cut or archived: %s; a restore would end there\n", o.Key)
+			fmt.Fprintf(w, "missing, truncated or archived: %s; a restore would stop there\n", o.Key)
 		case o.Has == o.Want:
 			fmt.Fprintf(w, "damaged: %s\n", o.Key)
 		case o.Want == 0:
@@ -81,7 +82,7 @@ func (r objectsReport) text(w io.Writer) {
 	}
 	fmt.Fprintf(w, "the bucket should have %s, %s: ", plural(r.Objects, "object"), sizeText(r.Bytes))
 	if r.OK {
-		fmt.Fprintln(w, "all are there; `aof verify --tier all` reads them")
+		fmt.Fprintln(w, "all are present; `aof verify --tier all` reads them")
 	} else {
 		fmt.Fprintln(w, missing(len(r.Missing)))
 	}
@@ -95,12 +96,13 @@ func wayOut(key string) string {
 	case strings.HasPrefix(key, "snapshots/"):
 		return "nothing can be restored from the bucket until `aof upload` has written its snapshot again"
 	case isTail(key):
-		return "a restore lacks the newest records until `aof upload` has put them into the bucket as packs"
+		return "a restore would lack the newest records until `aof upload` has uploaded them as packs"
 	case key == "owner":
-		return "nothing can be restored from the bucket without its object `owner`: remove it if it is there, and `aof upload --adopt` writes it anew"
+		return "nothing can be restored without the manifest (the object `owner`): delete it if it exists, " +
+			"and run `aof upload --adopt` to recreate it"
 	}
 	return ""
 }
 
 // copyRest is what to do about objects that are missing and lie nowhere else.
-const copyRest = "copy the rest from the bucket that the store used before, or from a copy of it"
+const copyRest = "copy the rest from the store's previous bucket, or from a copy of it"

@@ -27,7 +27,7 @@ func TestDamageIsWrittenAsExactRanges(t *testing.T) {
 		{damage{"journal/1.aof", 0, 1, "", 0, 0, "header"}, `journal/1.aof, bytes 0 to 0: header`},
 		{damage{"journal/1.aof", 7, 0, "s", 3, 3, "missing"}, `journal/1.aof, at byte 7, stream s, seq 3: missing`},
 		{damage{"journal/1.aof", 0, 0, "", 0, 0, "missing"}, `journal/1.aof: missing`},
-		{damage{"journal/1.aof", 7, 9, "", 3, 4, "lost"}, `journal/1.aof, bytes 7 to 15, a stream that is not known, seq 3 to 4: lost`},
+		{damage{"journal/1.aof", 7, 9, "", 3, 4, "lost"}, `journal/1.aof, bytes 7 to 15, unknown stream, seq 3 to 4: lost`},
 	} {
 		if got := damageText(wire.Damage(row.d)); got != row.want {
 			t.Errorf("got %q, want %q", got, row.want)
@@ -40,7 +40,7 @@ func TestVerifyTellsWhatItReadAndWhatIsTorn(t *testing.T) {
 	var out strings.Builder
 	reportVerify(&aof.Report{Files: 1, Frames: 2, Records: 3, Bytes: 2048}, aof.Recovery{Torn: 12}, nil).text(&out)
 	want := "checked 1 file, 0 packs, 2 frames, 3 records, 2 KiB: no damage\n" +
-		"behind the end lie 12 bytes that were written and never acknowledged: no damage\n"
+		"the journal ends with 12 bytes of an unacknowledged write, which is not damage\n"
 	if out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
@@ -94,7 +94,7 @@ func TestAFlippedBitIsFoundAndOnlyItsRecordRefused(t *testing.T) {
 		c.write(path, at, []byte("T"))
 
 		r := c.run("verify", "--json")
-		c.wantFailure(r, exitDamage, "1 range is damaged", "`aof mend BACKUP` takes the rest from a backup")
+		c.wantFailure(r, exitDamage, "1 range is damaged", "`aof repair BACKUP` recovers the rest from a backup")
 		report := decode[verifyReport](t, r.stdout)
 		if report.OK || len(report.Damage) != 1 {
 			t.Fatalf("sealed %v: %+v", sealed, report)
@@ -110,7 +110,7 @@ func TestAFlippedBitIsFoundAndOnlyItsRecordRefused(t *testing.T) {
 
 		for _, mode := range [][]string{nil, {"--read-only"}} {
 			r = c.run(append([]string{"cat", "orders"}, mode...)...)
-			c.wantFailure(r, exitDamage, "1 record printed, the last was seq 1", "read on behind the damage with --from 3")
+			c.wantFailure(r, exitDamage, "1 record printed, the last was seq 1", "continue after the damage with --from 3")
 			if r.stdout != "before\n" {
 				t.Errorf("before the damage: %q", r.stdout)
 			}
@@ -173,7 +173,8 @@ func TestAHarmedFileIsFoundByVerify(t *testing.T) {
 				t.Errorf("it does not say what is damaged:\n%s", r.stdout)
 			}
 			if row.want == gone {
-				c.wantFailure(c.run("cat", "orders", "--read-only"), exitDamage, sealed.path, "read on behind the damage with --from 21")
+				c.wantFailure(c.run("cat", "orders", "--read-only"), exitDamage, sealed.path,
+					"continue after the damage with --from 21")
 			}
 			if got := c.ok2("cat", "orders", "--read-only", "--from", "40", "--to", "40"); got != "five\n" {
 				t.Errorf("a record in another file: %q", got)
@@ -194,11 +195,11 @@ func TestLosingTheFileThatKnowsTheStreamsIsSaid(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := c.run("verify")
-	c.wantFailure(r, exitDamage, "2 ranges are damaged, and records may be hidden there", "`aof backup NEW_DIR` before")
+	c.wantFailure(r, exitDamage, "2 ranges are damaged, and the damage may hide", "`aof backup NEW_DIR` before")
 	for _, want := range []string{
-		"\nthe store takes no appends: ",
+		"\nthe store is read-only: ",
 		filepath.Base(path) + ": a journal file that was in use cannot be read: it is missing",
-		"a stream that is not known, seq 3: ",
+		"unknown stream, seq 3: ",
 	} {
 		if !strings.Contains(r.stdout, want) {
 			t.Errorf("it does not say %q:\n%s", want, r.stdout)

@@ -15,14 +15,13 @@ import (
 func (a *app) versionCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Print the versions of the program, of Go and of the format on disk",
-		Long: `Print the versions of the program, of Go and of the format on disk.
+		Short: "Print the versions of aof, Go and the on-disk format",
+		Long: `Print the versions of aof, Go and the on-disk format.
 
 With --json, revision and modified are absent if they were not known at build time:
-  {"version":"v1.0.0","go":"go1.26","format":1,"revision":"abc","modified":true,
-   "platform":"linux/amd64"}`,
+  {"version":"v1.0.0","go":"go1.26","format":1,"revision":"abc","modified":true,"platform":"linux/amd64"}`,
 		Example: "  aof version\n  aof version --json",
-		Args:    arguments(0, 0, "no argument"),
+		Args:    arguments(0, 0, "no arguments"),
 		RunE: func(*cobra.Command, []string) error {
 			info, _ := debug.ReadBuildInfo()
 			v := readVersion(info)

@@ -182,7 +182,8 @@ func TestADamagedPackIsNamedAndTheRestIsRead(t *testing.T) {
 			if !strings.HasPrefix(before, warmRecord("orders", 1)+"\n") || !strings.HasPrefix(behind, warmRecord("orders", int(of[1])+1)+"\n") {
 				t.Errorf("%d bytes before the damage, %d behind", len(before), len(behind))
 			}
-			c.wantFailure(c.run("cat", "orders", "--read-only"), exitDamage, p.Path, fmt.Sprintf("read on behind the damage with --from %d", of[1]+1))
+			c.wantFailure(c.run("cat", "orders", "--read-only"), exitDamage, p.Path,
+				fmt.Sprintf("continue after the damage with --from %d", of[1]+1))
 			state := decode[segmentsReport](t, c.ok2("segments", "--json")).Packs[2].State
 			if (state == packMissing) != (what != "flipped") {
 				t.Errorf("segments shows it as %s", state)
@@ -209,7 +210,8 @@ func TestHotOnlyCutsNothingMore(t *testing.T) {
 	if text := c.ok("info", "more"); !strings.Contains(text, "\nwarm      none\n") {
 		t.Errorf("got:\n%s", text)
 	}
-	if text := c.ok("info", "orders"); !strings.Contains(text, "\npins      the oldest sealed file that lies in no pack\n") {
+	if text := c.ok("info", "orders"); !strings.Contains(text,
+		"\npins      the oldest sealed file that is not in a pack\n") {
 		t.Errorf("the file that was open before has no pack, and orders has records in it:\n%s", text)
 	}
 }

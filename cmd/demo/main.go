@@ -39,7 +39,7 @@ func run(ctx context.Context, args []string) error {
 		}
 		return demo.Write(ctx, os.Stdin, os.Stdout, args[1], args[2], size)
 	case len(args) > 1 || len(args) == 1 && args[0] != "" && args[0][0] == '-':
-		return errors.New("it takes a file or a directory with text, or nothing; `aof demo` has settings")
+		return errors.New("the only argument is an optional text file or directory; `aof demo` has more options")
 	case len(args) == 1:
 		o.Source = args[0]
 	}

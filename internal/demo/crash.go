@@ -49,7 +49,7 @@ func (h *heard) take(line string) error {
 	case childDone:
 		h.done = true
 	default:
-		return fmt.Errorf("the child process said %q", line)
+		return fmt.Errorf("unexpected output from the child process: %q", line)
 	}
 	return nil
 }
@@ -63,10 +63,11 @@ func (d *run) writeAndKill(ctx context.Context) error {
 		return err
 	}
 	d.report.Followed = h.followed
-	d.detail("process %d acknowledged %s; the follower of %s had reached seq %d", pid, human.Plural(h.total, "record"), streamName(0), h.followed)
+	d.detail("process %d acknowledged %s; the live reader of %s had reached seq %d", pid,
+		human.Plural(h.total, "record"), streamName(0), h.followed)
 	when := "in the middle of writing"
 	if h.done {
-		when = "after its last write: there was too little text to be in the middle"
+		when = "after its last write, because there was too little text to interrupt it"
 	}
 	d.detail("then it was killed with SIGKILL, %s", when)
 	for i := range d.report.Streams {
@@ -160,7 +161,7 @@ func (d *run) tellRecovery(took time.Duration, r aof.Recovery) {
 	d.report.RecoveryMS, d.report.TornBytes = float64(took.Microseconds())/1000, r.Torn
 	torn := "no unfinished write"
 	if r.Torn > 0 {
-		torn = "cut off " + human.Plural(r.Torn, "byte") + " of an unfinished write"
+		torn = "discarded " + human.Plural(r.Torn, "byte") + " of an unfinished write"
 	}
 	d.detail("recovered in %s: read %s at the end of the journal, %s", human.Seconds(took), human.Size(r.Scanned), torn)
 	for _, n := range r.Notes {
@@ -171,7 +172,7 @@ func (d *run) tellRecovery(took time.Duration, r aof.Recovery) {
 // compareAll holds what came back against what was acknowledged and against the
 // source.
 func (d *run) compareAll(ctx context.Context, s *aof.Store) error {
-	rows := []string{"STREAM\t>ACKNOWLEDGED\t>CAME BACK\tDIFFERENCE"}
+	rows := []string{"STREAM\t>ACKNOWLEDGED\t>RECOVERED\tDIFFERENCE"}
 	for i, p := range d.text.parts {
 		c, err := compare(ctx, s, p)
 		if err != nil {
@@ -190,8 +191,8 @@ func (d *run) compareAll(ctx context.Context, s *aof.Store) error {
 	missing := d.report.sum(func(r StreamReport) uint64 { return r.Missing })
 	rows = append(rows, fmt.Sprintf("all\t%d\t%d\t%s missing", acknowledged, back, human.Plural(missing, "acknowledged record")))
 	d.block(func(w io.Writer) { human.Table(w, rows...) })
-	d.detail("Every record that came back was compared with its line in the source by SHA-256.")
-	d.detail("Records beyond the acknowledged ones were still being written. They may come back too, in order.")
+	d.detail("Every recovered record was compared with its line in the source by SHA-256.")
+	d.detail("Records beyond the acknowledged ones were still being written. They may be recovered too, in order.")
 	return nil
 }
 

@@ -94,7 +94,7 @@ type run struct {
 func Run(ctx context.Context, o Options) (report *Report, err error) {
 	dir, err := os.MkdirTemp(o.Parent, "aof-demo-")
 	if err != nil {
-		return nil, fmt.Errorf("make a directory for the demo: %w", err)
+		return nil, fmt.Errorf("create a directory for the demo: %w", err)
 	}
 	if !o.Keep {
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()

@@ -86,7 +86,7 @@ func (d *run) restore(ctx context.Context) error {
 func (d *run) keep() error {
 	const settings = "aof.toml"
 	err := os.WriteFile(filepath.Join(d.restored, settings), fmt.Appendf(nil, "cold = %q\n", d.report.Bucket), 0o600)
-	d.say("Kept. Look at the restored store, whose %s names the bucket, with:", settings)
+	d.say("The directory was kept. To inspect the restored store, whose %s sets the bucket, run:", settings)
 	d.detail("aof ls --dir %s", d.restored)
 	d.detail("aof segments --dir %s", d.restored)
 	d.detail("aof cat %s --dir %s | cmp - %s", d.text.parts[0].stream, d.restored, d.text.parts[0].path)

@@ -43,7 +43,8 @@ func (d *run) showBytes(_ context.Context, s *aof.Store) error {
 	stats := s.Stats()
 	d.say("Where the bytes are: %s of records, in a store limited to %s for journal files and %s for packs.",
 		human.Size(d.text.bytes), human.Size(stats.HotBudget), human.Size(stats.WarmBudget))
-	cold, warm, hot := tier{name: "cold: in the bucket only"}, tier{name: "warm: packs on the disk"}, tier{name: "hot: files of the journal"}
+	cold, warm := tier{name: "cold: in the bucket only"}, tier{name: "warm: packs on the disk"}
+	hot := tier{name: "hot: journal files"}
 	for _, p := range r.Packs {
 		if p.Local {
 			warm.add(p.Bytes, p.DataBytes, p.Runs)
@@ -60,7 +61,7 @@ func (d *run) showBytes(_ context.Context, s *aof.Store) error {
 	if size := cold.size + warm.size; size > 0 {
 		d.detail("Packs are compressed to 1/%.1f.", float64(cold.data+warm.data)/float64(size))
 	}
-	d.detail("After cutting and uploading, the originals stay until their room is needed: %s and %s removed so far.",
+	d.detail("After compression and upload, the originals stay until their space is needed: %s and %s removed so far.",
 		human.Plural(stats.Recycled, "file"), human.Plural(stats.Evicted, "pack"))
 	return nil
 }
@@ -93,7 +94,7 @@ func (t *tier) row() string {
 func (d *run) readBack(ctx context.Context, s *aof.Store) error {
 	d.say("Read the same streams back from all three tiers, and compare them with their source byte for byte.")
 	packs := s.Packs()
-	rows := []string{"STREAM\t>RECORDS\t>FROM THE BUCKET\t>FROM PACKS\t>FROM HOT FILES\tBYTES"}
+	rows := []string{"STREAM\t>RECORDS\t>FROM THE BUCKET\t>FROM PACKS\t>FROM THE JOURNAL\tBYTES"}
 	for i, p := range d.text.parts {
 		r := &d.report.Streams[i]
 		hot := firstHot(s.Files(), p.stream)

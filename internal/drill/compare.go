@@ -126,7 +126,7 @@ func (v *Verdict) judge(w *writer, log []record, kept map[string]*Takeover) {
 			tally.Kept++
 			t.tookBack(a)
 			if w.ack == aof.AckBucket || t.Fault.Orderly {
-				v.violated("%q was acknowledged as %s, and taken back after %s", text, tally.Ack, t.Fault.Name)
+				v.violated("%q was acknowledged as %s, and rolled back after %s", text, tally.Ack, t.Fault.Name)
 			}
 		}
 	}

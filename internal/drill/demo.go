@@ -55,7 +55,7 @@ func (d *Demo) Run(ctx context.Context) (_ *Report, err error) {
 	start := time.Now()
 	dir, err := os.MkdirTemp(d.Parent, "aof-demo-")
 	if err != nil {
-		return nil, fmt.Errorf("make a directory for the demo: %w", err)
+		return nil, fmt.Errorf("create a directory for the demo: %w", err)
 	}
 	if !d.Keep {
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
@@ -70,7 +70,7 @@ func (d *Demo) Run(ctx context.Context) (_ *Report, err error) {
 	}
 	defer func() { _ = bucket.Close() }() // it has only read
 	cold := (&url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(path), "/")}).String()
-	d.say("\n1. Start two servers over one bucket: here a directory, otherwise usually S3.")
+	d.say("\n1. Start two servers that share a bucket: here a directory, otherwise usually S3.")
 	d.say("   aof serve --cold %s --lease %s", cold, demoLease)
 	p, err := Start(ctx, Options{Program: d.Program, Dir: dir, Cold: [2]string{cold, cold}, Lease: demoLease})
 	if err != nil {
@@ -85,15 +85,15 @@ func (d *Demo) Run(ctx context.Context) (_ *Report, err error) {
 		return nil, err
 	}
 	if d.Keep {
-		d.say("\n5. The directory stays. Look at it with:\n   aof ls --bucket %s", cold)
+		d.say("\n5. The directory was kept. Inspect it with:\n   aof ls --bucket %s", cold)
 		for _, m := range p.Machines {
 			d.say("   aof kept --dir %s", m.Dir)
 		}
 	}
 	r.Seconds = time.Since(start).Seconds()
 	if r.OK {
-		d.say("\nIt worked, in %s: after %s, nothing that was acknowledged is missing, and nothing is there twice.",
-			human.Seconds(time.Since(start)), human.Plural(len(r.Takeovers), "takeover"))
+		d.say("\nIt worked, in %s: after %s, nothing that was acknowledged is missing or duplicated.",
+			human.Seconds(time.Since(start)), human.Plural(len(r.Takeovers), "failover"))
 	}
 	return r, nil
 }
@@ -102,13 +102,14 @@ func (d *Demo) say(format string, args ...any) { fmt.Fprintf(d.Tell, format+"\n"
 
 // takeOver ends the leader again and again.
 func (d *Demo) takeOver(ctx context.Context, p *Pair, r *Report) error {
-	d.say("   %s leads at %s, and %s follows at %s", p.Leader().Name, p.Leader().Address, p.follower().Name,
+	d.say("   %s is the leader at %s, and %s is the follower at %s", p.Leader().Name, p.Leader().Address,
+		p.follower().Name,
 		p.follower().Address)
-	d.say("\n2. Four clients append all the time. Each has both addresses, and finds the leader by itself.")
+	d.say("\n2. Four clients append continuously. Each has both addresses, and finds the leader automatically.")
 	d.say("   payments and orders wait until the bucket has each record (--ack bucket)")
 	d.say("   clicks and views wait until the leader's disk has it, which is the default")
-	d.say("\n3. End the leader, and start it again once the other server has taken over.")
-	d.say("   After kill -9, the other one waits until the lease has run out. After SIGTERM, the leader hands over.")
+	d.say("\n3. Stop the leader, and restart it after the failover.")
+	d.say("   After kill -9, the follower waits for the lease to expire. After SIGTERM, the leader hands over.")
 	faults := []Fault{Kill, Terminate}
 	if runtime.GOOS == "windows" { // it has no SIGTERM
 		faults = faults[:1]
@@ -148,7 +149,7 @@ func (d *Demo) tellTakeovers(p *Pair, r *Report) {
 			line = fmt.Sprintf("%s was too slow to renew its lease: %s took over", told.From, told.To)
 		}
 		if line += "; " + told.From + " follows"; told.KeptRecords > 0 {
-			line += fmt.Sprintf(", and keeps %s that only it had", human.Plural(told.KeptRecords, "record"))
+			line += fmt.Sprintf(", and has saved %s that it had not uploaded", human.Plural(told.KeptRecords, "record"))
 		}
 		d.say("   %s", line)
 	}
@@ -156,13 +157,13 @@ func (d *Demo) tellTakeovers(p *Pair, r *Report) {
 
 // compare prints what has become of each acknowledged record.
 func (d *Demo) compare(ctx context.Context, p *Pair, bucket object.Store, r *Report) error {
-	d.say("\n4. Stop both, read the log from the bucket alone, and compare it with what the clients were told.")
+	d.say("\n4. Stop both, read the log from the bucket alone, and compare it with the acknowledged records.")
 	v, err := p.Compare(ctx, bucket)
 	if err != nil {
 		return err
 	}
 	r.Verdict, r.OK = *v, len(v.Violations) == 0
-	rows, kept := []string{"STREAM\tACK\t>ACKNOWLEDGED\t>IN THE LOG\t>KEPT\t>MISSING\t>TWICE"}, 0
+	rows, kept := []string{"STREAM\tACK\t>ACKNOWLEDGED\t>IN THE LOG\t>ROLLED BACK\t>MISSING\t>TWICE"}, 0
 	for _, s := range v.Streams {
 		rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%d\t%d\t%d\t%d",
 			s.Stream, s.Ack, s.Acknowledged, s.InLog, s.Kept, s.Missing, s.Twice))
@@ -174,14 +175,14 @@ func (d *Demo) compare(ctx context.Context, p *Pair, bucket object.Store, r *Rep
 		d.say("   %s", strings.TrimSuffix(line, "\n"))
 	}
 	if kept > 0 {
-		d.say("   Kept records had not reached the bucket when their leader was killed, so they are not in the log.")
+		d.say("   Rolled-back records had not reached the bucket when their leader was killed, so they are not in the log.")
 		d.say("   That server has them on its disk: `aof kept` lists them, and `aof kept append` appends them again.")
 	}
 	for _, t := range r.Takeovers {
 		kept -= int(t.KeptRecords)
 	}
 	if kept < 0 {
-		d.say("   The servers also keep %s whose append a kill cut short.", human.Plural(-kept, "record"))
+		d.say("   The servers also saved %s whose append was interrupted by a kill.", human.Plural(-kept, "record"))
 	}
 	for _, violation := range v.Violations {
 		d.say("   WRONG: %s", violation)

@@ -62,7 +62,7 @@ func TestAFollowedFileGoesOnBehindDamage(t *testing.T) {
 			if got, want := c.cat(), begin+row.want+end+"line 0004\n"; got != want {
 				t.Errorf("the stream holds %q, want %q; it said %s", got, want, &c.said)
 			}
-			const note = "passed over records of stream web that cannot be read: seq"
+			const note = "skipped unreadable records of stream web: seq"
 			if said := c.said.String(); strings.Count(said, note) != len(row.harm) {
 				t.Errorf("it said %s", said)
 			}

@@ -169,15 +169,15 @@ func (f *Follower) Step(ctx context.Context) (more bool, err error) {
 	var long *logfile.LongLineError
 	switch {
 	case errors.Is(err, logfile.ErrLost):
-		f.report.note("%s does not have the lines any more that were sent last, and neither has a file in %s or in a "+
-			"directory directly below it. Lines that were written soon after these may be missing",
+		f.report.note("the last lines sent are no longer in %s, or in any file in %s or in a "+
+			"directory directly below it. Lines written soon after them may be missing",
 			f.path, filepath.Dir(f.path))
 		return true, nil
 	case errors.As(err, &long):
 		f.noteLeftOut(long.Size)
 		return true, nil
 	case errors.Is(err, logfile.ErrNoFile):
-		f.report.trouble(ctx, f.path+": "+f.explain(err), "Its lines are sent as soon as there is one")
+		f.report.trouble(ctx, f.path+": "+f.explain(err), "Its lines will be sent once it exists")
 		return false, nil
 	case err != nil:
 		f.report.trouble(ctx, f.path+": "+f.explain(err), linesWait)
@@ -220,8 +220,8 @@ func (f *Follower) keepFiles(ctx context.Context) {
 	case err != nil && !errors.Is(err, logfile.ErrNoFile):
 		f.report.trouble(ctx, f.path+": "+f.explain(err), linesWait)
 	case !all:
-		f.report.once("more than 100 files of %s wait, or 1 GiB of removed ones, so the newest are not kept open. "+
-			"Lines are missing if such a file is removed before its turn", f.path)
+		f.report.once("over 100 files of %s, or 1 GiB of deleted ones, are waiting, so the newest are not kept open. "+
+			"Lines will be lost if such a file is deleted before it is read", f.path)
 	}
 }
 

@@ -143,7 +143,7 @@ func TestALogThatIsNotThereYet(t *testing.T) {
 	if sent, err := s.Step(t.Context()); sent || err != nil {
 		t.Errorf("got %v, %v", sent, err)
 	}
-	c.wantText(c.said.String(), "there is no such file yet. Its lines are sent as soon as there is one")
+	c.wantText(c.said.String(), "there is no such file yet. Its lines will be sent once it exists")
 }
 
 // What was compressed before the first run has to be unpacked by whoever wants it.
@@ -153,7 +153,7 @@ func TestOlderFilesAreNamedWithACommandThatTakesThem(t *testing.T) {
 	c.must(os.WriteFile(log+".1.gz", []byte("\x1f\x8b"), 0o600))
 	s := c.ofLog(log)
 	defer s.Close()
-	c.wantText(c.said.String(), "`zcat "+log+".1.gz | aof append web --event-time` takes old files too")
+	c.wantText(c.said.String(), "`zcat "+log+".1.gz | aof append web --event-time` to import old files")
 }
 
 // What is no text of bytes is told once.
@@ -162,7 +162,7 @@ func TestAFollowedFileIsUTF16(t *testing.T) {
 	s := c.ofLog(c.file("ERRORLOG", "\xff\xfe1\x00\n\x002\x00\n\x00"))
 	c.sends(s)
 	c.writes(s, "3\x00\n\x00")
-	if said := c.said.String(); strings.Count(said, "UTF-16 text") != 1 {
+	if said := c.said.String(); strings.Count(said, "appears to be UTF-16") != 1 {
 		t.Errorf("it said %s", said)
 	}
 }
@@ -177,7 +177,7 @@ func TestLinesThatAreTooMuchForTheStore(t *testing.T) {
 	if got := c.cat(); got != numbered(1, 300)+"last\n" {
 		t.Errorf("the stream holds %q", got)
 	}
-	c.wantText(c.said.String(), "left out a line of 2 KiB")
+	c.wantText(c.said.String(), "skipped a line of 2 KiB")
 }
 
 // A file that is rotated and removed while the store does not answer an append is sent afterwards.

@@ -18,7 +18,7 @@ import (
 const notePrefix = "aof: note: "
 
 // linesWait ends the report of most troubles.
-const linesWait = "The lines wait in the file, and are sent when that is over"
+const linesWait = "The lines stay in the file, and sending will be retried"
 
 // repeatAfter is the time before a cause that comes back is reported again. A slow server would fill the screen.
 const repeatAfter = time.Minute
@@ -129,7 +129,7 @@ func (s *storeNotes) Write(b []byte) (int, error) {
 func (s *storeNotes) reportSilence() {
 	s.locked(func() {
 		if s.all.Len() == 0 {
-			s.late("the store does not answer")
+			s.late("the store is not responding")
 		}
 	})
 }
@@ -154,7 +154,7 @@ func (f *Follower) complain(ctx context.Context, err error) {
 }
 
 func (f *Follower) noteLeftOut(size int64) {
-	f.report.note("left out a line of %s in %s, because the store takes no record of that size: "+
+	f.report.note("skipped a line of %s in %s, because it is over the record size limit: "+
 		"`aof config` shows max_record", human.Size(size), f.path)
 }
 
@@ -170,6 +170,6 @@ func (f *Follower) noteOlder(paths []string) {
 	if len(paths) == 1 {
 		verb = "is"
 	}
-	f.report.note("%s, rotated before this began, %s not sent. `%s` takes old files too",
+	f.report.note("%s, rotated before this command started, %s not sent. Use `%s` to import old files",
 		human.Plural(len(paths), "older file"), verb, command)
 }

@@ -20,7 +20,7 @@ func (f *Follower) rewind(ctx context.Context, end streamEnd) (ok bool) {
 	was := f.current.At
 	// The stream has another ordinal, or an unknown one, in a store that has not gone back.
 	if (end.at.Record.Stream != was.Record.Stream || end.at.Record.Stream == 0) && !Replaced(end.at, was) {
-		f.report.note("stream %s was deleted since lines were sent to it. These are not sent again", human.Name(f.stream))
+		f.report.note("stream %s was deleted after lines were sent to it. They are not sent again", human.Name(f.stream))
 		f.state.replaceNext(nil)
 		return true
 	}
@@ -50,8 +50,8 @@ func (f *Follower) rewind(ctx context.Context, end streamEnd) (ok bool) {
 	f.log.Close()
 	f.log = m.log
 	f.state.replaceNext(all[:present])
-	f.report.note("stream %s lacks records that were sent to it, as if an older copy of the store was put back. "+
-		"What is missing is sent again", human.Name(f.stream))
+	f.report.note("stream %s lacks records that were sent to it, possibly because the store was restored. "+
+		"The missing lines are being sent again", human.Name(f.stream))
 	return true
 }
 
@@ -133,15 +133,15 @@ func (f *Follower) recoverCheckpoint(ctx context.Context, next aof.Seq) (ok bool
 			m.log.Hurry(false)
 			f.log.Close()
 			f.log = m.log
-			f.report.note("%s was lost, as when the power fails. The lines are sent that follow the last one in stream %s",
+			f.report.note("%s was lost, possibly in a power failure. Resuming after the last line in stream %s",
 				f.state.path, human.Name(f.stream))
 			return true
 		}
 		lines.Close()
 	}
 	if next > 1 {
-		f.report.note("%s was lost, as when the power fails, and stream %s does not tell how far %s was sent. "+
-			"So all of it is sent, and none of the older files", f.state.path, human.Name(f.stream), f.path)
+		f.report.note("%s was lost, possibly in a power failure, and stream %s does not show how much of %s was sent. "+
+			"Sending the whole file, but no older files", f.state.path, human.Name(f.stream), f.path)
 	}
 	return true
 }

@@ -103,11 +103,11 @@ func TestALostNoteIsFoundInTheStream(t *testing.T) {
 		left, others string
 		want, said   string
 	}{
-		"empty":                 {"", "", "1\n2\n3\n4\n", "follow the last one"},
-		"zeros":                 {strings.Repeat("\x00", 4096), "", "1\n2\n3\n4\n", "follow the last one"},
-		"others wrote to it":    {"", "x\ny\n", "1\n2\n3\nx\ny\n4\n", "follow the last one"},
+		"empty":                 {"", "", "1\n2\n3\n4\n", "Resuming after the last line"},
+		"zeros":                 {strings.Repeat("\x00", 4096), "", "1\n2\n3\n4\n", "Resuming after the last line"},
+		"others wrote to it":    {"", "x\ny\n", "1\n2\n3\nx\ny\n4\n", "Resuming after the last line"},
 		"behind an older note":  {"{\"stream\":\"web\"}\n\x00\x00", "", "1\n2\n3\n3\n4\n", ""},
-		"nobody knows any more": {"", "forget", "x\n3\n4\n", "all of it is sent"},
+		"nobody knows any more": {"", "forget", "x\n3\n4\n", "Sending the whole file"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newSite(t)

@@ -24,8 +24,8 @@ type streamEnd struct {
 // send appends lines as one batch, and reports whether the next step can follow without a pause.
 func (f *Follower) send(ctx context.Context, lines []byte) (more bool) {
 	if records.IsUTF16(lines) {
-		f.report.once("%s begins as UTF-16 text does, so its records are cut in the middle of characters. Have the "+
-			"program write UTF-8, or append what `iconv -f UTF-16 -t UTF-8` makes of each file that is complete", f.path)
+		f.report.once("%s appears to be UTF-16, so its records are split in the middle of characters. Make the "+
+			"program write UTF-8, or convert each complete file with `iconv -f UTF-16 -t UTF-8` and append that", f.path)
 	}
 	sent := &pending{After: f.log.After(len(lines)), AnySeq: f.refused >= mostRefused}
 	var batch aof.Batch
@@ -208,7 +208,7 @@ func (f *Follower) readStream(
 				return nil
 			case errors.As(err, &damage) && damage.Last > 0: // The reader goes on after the damage.
 				gap = cmp.Or(gap, err)
-				f.report.once("passed over records of stream %s that cannot be read: %s: %s",
+				f.report.once("skipped unreadable records of stream %s: %s: %s",
 					human.Name(f.stream), human.Seqs(uint64(damage.First), uint64(damage.Last)), f.explain(err))
 			default:
 				return err

@@ -50,7 +50,7 @@ const (
 	InUse       Problem = "is in use"
 	Unwritable  Problem = "cannot be written"
 	Damaged     Problem = "is damaged"
-	OtherStream Problem = "is about another stream"
+	OtherStream Problem = "belongs to another stream"
 )
 
 func (e *StateError) Error() string { return "the state file " + e.Path + " " + string(e.Problem) }

@@ -59,7 +59,7 @@ var (
 	// ErrMayNotRead says that the follower has the right to append only.
 	ErrMayNotRead = errors.New("the token may not read the stream")
 	// ErrUnreachable says that the request has not reached the store.
-	ErrUnreachable = errors.New("the store is not reached")
+	ErrUnreachable = errors.New("the store is unreachable")
 )
 
 // Presence says whether a record that was durable is still in its stream.

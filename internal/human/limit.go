@@ -17,7 +17,7 @@ func ParseAgeLimit(text string) (time.Duration, error) {
 	}
 	age, err := parseAge(text)
 	if age%time.Millisecond != 0 {
-		return 0, errors.New("wants an age in whole milliseconds")
+		return 0, errors.New("must be an age in whole milliseconds")
 	}
 	return age, err
 }
@@ -53,7 +53,7 @@ func ParseCountLimit(text string) (int64, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 0 || strings.HasPrefix(text, "+") {
-		return 0, errors.New("wants a whole number, or none")
+		return 0, errors.New("must be a whole number, or none")
 	}
 	return n, nil
 }

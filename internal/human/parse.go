@@ -33,8 +33,8 @@ func ParseAge(s string) (time.Duration, bool) {
 }
 
 var (
-	errNoAge   = errors.New(`wants an age with its unit, such as "7d", "36h", "1d12h" or "90m", or none`)
-	errLongAge = errors.New("wants an age below 292 years")
+	errNoAge   = errors.New(`must be an age with its unit, such as "7d", "36h", "1d12h" or "90m", or none`)
+	errLongAge = errors.New("must be an age below 292 years")
 )
 
 // parseAge is ParseAge, but it also takes 0, and a plus sign where there are no days.
@@ -66,7 +66,7 @@ func parseAge(text string) (age time.Duration, err error) {
 func ParseDuration(text string) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil || d < 0 {
-		return 0, errors.New(`wants a duration with its unit, such as "10s", "1m30s" or "500ms"`)
+		return 0, errors.New(`must be a duration with its unit, such as "10s", "1m30s" or "500ms"`)
 	}
 	return d, nil
 }

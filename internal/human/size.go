@@ -66,12 +66,12 @@ func ParseSize(text string) (int64, error) {
 	if unit != "" && number != "" {
 		i := slices.IndexFunc(sizeUnits, func(u sizeUnit) bool { return strings.EqualFold(u.name, unit) })
 		if i < 0 {
-			return 0, fmt.Errorf("wants a size in B, KB, MB, GB or TB (powers of 1000) "+
+			return 0, fmt.Errorf("must be a size in B, KB, MB, GB or TB (powers of 1000) "+
 				"or KiB, MiB, GiB or TiB (powers of 1024), not in %q", unit)
 		}
 		bytes = sizeUnits[i].bytes
 	}
-	wrong := errors.New(`wants a size such as "64MiB", "64MB" or a number of bytes`)
+	wrong := errors.New(`must be a size such as "64MiB", "64MB" or a number of bytes`)
 	if strings.Trim(number, "0123456789.") != "" {
 		return 0, wrong
 	}
@@ -82,9 +82,9 @@ func ParseSize(text string) (int64, error) {
 	n.Mul(n, new(big.Rat).SetInt64(bytes))
 	switch {
 	case !n.IsInt():
-		return 0, errors.New("wants a size in whole bytes")
+		return 0, errors.New("must be a size in whole bytes")
 	case !n.Num().IsInt64():
-		return 0, errors.New("wants a size below 8 EiB")
+		return 0, errors.New("must be a size below 8 EiB")
 	}
 	return n.Num().Int64(), nil
 }

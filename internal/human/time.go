@@ -195,7 +195,8 @@ func (t *Time) nearest(today, now time.Time, here *time.Location, meant Meant) (
 	}
 	if at.After(now) {
 		at, _ = t.on(today.AddDate(0, 0, -1), here, meant)
-		return at, fmt.Sprintf("it is not that time yet today, so yesterday's is meant, %s. For today's, write 'today %s'", at.Format(time.RFC3339Nano), t.text)
+		return at, fmt.Sprintf("that time is still to come today, so using yesterday's, %s. For today's, write 'today %s'",
+			at.Format(time.RFC3339Nano), t.text)
 	}
 	return at, how
 }
@@ -210,7 +211,8 @@ func (t *Time) on(day time.Time, here *time.Location, meant Meant) (at time.Time
 	case clock.IsZero():
 		return first, "" // a day begins once
 	case skipped:
-		return first, fmt.Sprintf("there was no %s, because the clocks were put forward. What is meant is the moment of that, %s", text, first.Format(time.RFC3339Nano))
+		return first, fmt.Sprintf("%s was skipped when the clocks went forward. Using the moment of the change, %s", text,
+			first.Format(time.RFC3339Nano))
 	case first.Equal(last):
 		return first, ""
 	}
@@ -219,7 +221,8 @@ func (t *Time) on(day time.Time, here *time.Location, meant Meant) (at time.Time
 	if meant == Last {
 		word, at, other = "second", last, first
 	}
-	return at, fmt.Sprintf("there was %s twice, because the clocks were put back. What is meant is the %s one, %s, and not %s", text, word, at.Format(time.RFC3339Nano), other.Format(time.RFC3339Nano))
+	return at, fmt.Sprintf("%s occurred twice because the clocks went back. Using the %s one, %s, and not %s", text,
+		word, at.Format(time.RFC3339Nano), other.Format(time.RFC3339Nano))
 }
 
 // shown returns the moments at which the clocks of a place show a time. These are two if they are put back behind it, and the moment of the

@@ -77,7 +77,7 @@ func (p *packed) locate(d Damage) Damage {
 // plainCause is a cause without the names of the packages that it came through.
 func plainCause(err error) string {
 	if errors.Is(err, seekable.ErrDamaged) {
-		return "they do not decode to what the seek table says"
+		return "they do not match the seek table"
 	}
 	return err.Error()
 }

@@ -134,7 +134,7 @@ func (v *walk) gap(ordinal uint32, g segment.Gap) {
 	}
 	problem := notFrame
 	if g.Reason == "" {
-		problem = "records are missing before this place"
+		problem = "records are missing before this offset"
 	}
 	v.add(Damage{Off: g.Off, Len: g.Len, Ordinal: ordinal, First: g.First, Last: g.Last, Problem: problem})
 }
@@ -153,7 +153,7 @@ func (v *walk) ends() {
 		case !known:
 			v.add(Damage{Off: h.Off, Len: h.End - h.Off, Problem: notFrame})
 		case v.file.kind == Hot && !v.at.indexed: // streams whose first record here lay there are not known
-			v.add(Damage{Off: h.Off, Len: h.End - h.Off, Problem: notFrame + ", and records of other streams may have been"})
+			v.add(Damage{Off: h.Off, Len: h.End - h.Off, Problem: notFrame + ", and records of other streams may be missing"})
 		}
 	})
 }

@@ -26,7 +26,7 @@ var (
 )
 
 // ErrCompression is the error for a file whose compression this package cannot read.
-var ErrCompression = errors.New("this kind of compression is not known")
+var ErrCompression = errors.New("this compression format is not supported")
 
 // body is the text in an open file, which may be compressed. Leading NUL bytes do not belong to the text: a program
 // that writes without O_APPEND leaves them after its file was emptied.

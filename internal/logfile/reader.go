@@ -50,7 +50,7 @@ type Reader struct {
 }
 
 // ErrLost says once that no file has the text any more that was read last. Lines that followed it may be missing.
-var ErrLost = errors.New("the file that was read last is gone, or was changed")
+var ErrLost = errors.New("the last file read was deleted or modified")
 
 // LongLineError says once that a line was left out, because it would fill the memory.
 type LongLineError struct {

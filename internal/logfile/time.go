@@ -16,9 +16,9 @@ import (
 var (
 	ErrNoYear  = errors.New("has no year")
 	errZone    = errors.New("has an unknown or ambiguous time zone")
-	errShifted = errors.New("has no time zone, and lies in an hour that the clocks repeat or skip")
+	errShifted = errors.New("has no time zone, and is in an hour that daylight saving time repeats or skips")
 	errInvalid = errors.New("names a day or a time of day that does not exist")
-	errRange   = errors.New("lies in the future or before the year 1000")
+	errRange   = errors.New("is in the future or before the year 1000")
 )
 
 const (

@@ -17,16 +17,16 @@ func Warning(begin []byte) string {
 		return bytes.HasPrefix(begin[min(offset, len(begin)):], []byte(magic))
 	}
 	compressed := func(kind, tool string) string {
-		return "begins as " + kind + " does, and its bytes are appended as they are. " +
-			"To append the lines that are in it, use what `" + tool + "` makes of it"
+		return "appears to be " + kind + ", and its bytes are appended unchanged. " +
+			"To append its lines, pipe it through `" + tool + "`"
 	}
 	switch {
 	case IsUTF16(begin):
-		return "begins as UTF-16 text does, so its records are cut in the middle of characters. " +
-			"To append its lines, use what `iconv -f UTF-16 -t UTF-8` makes of it"
+		return "appears to be UTF-16, so its records are split in the middle of characters. " +
+			"To append its lines, pipe it through `iconv -f UTF-16 -t UTF-8`"
 	case has(0, ByteOrderMark):
-		return "begins with a byte-order mark, which is part of the first record now. " +
-			"To leave it out, use what `tail -c +4` makes of it"
+		return "begins with a byte-order mark, which is now part of the first record. " +
+			"To remove it, pipe the input through `tail -c +4`"
 	case has(0, "\x1f\x8b\x08"):
 		return compressed("gzip", "zcat")
 	case has(0, "\x28\xb5\x2f\xfd"):

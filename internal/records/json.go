@@ -51,11 +51,11 @@ func (c *jsonCutter) Next() (record []byte, ok bool, err error) {
 		switch {
 		case err != nil && number == 1 && IsUTF16(line):
 			return nil, false, &Error{
-				text: "the input is UTF-16, and JSON is UTF-8", Advice: "pass it through `iconv -f UTF-16 -t UTF-8`",
+				text: "the input is UTF-16, but JSON must be UTF-8", Advice: "pass it through `iconv -f UTF-16 -t UTF-8`",
 			}
 		case err != nil:
 			return nil, false, &Error{
-				text: fmt.Sprintf("is no record as `aof cat --format json` prints it: %v", err), Advice: "mend that line",
+				text: fmt.Sprintf("is not a record in the format of `aof cat --format json`: %v", err), Advice: "correct that line",
 				Unit: Line, number: number, Foreign: errors.As(err, new(wire.ForeignError)),
 			}
 		case int64(e.Size()) > c.limit:

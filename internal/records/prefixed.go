@@ -47,9 +47,9 @@ func (c *prefixedCutter) Next() (record []byte, ok bool, err error) {
 	if length > c.limit {
 		return nil, false, &Error{
 			TooLong: true,
-			text: fmt.Sprintf("record %d, whose length stands at byte %d, would have %d bytes, over the limit of %s",
+			text: fmt.Sprintf("record %d, whose length is at byte %d, would have %d bytes, over the limit of %s",
 				c.count+1, c.offset, length, human.Size(c.limit)),
-			Advice: "look whether a 4-byte big-endian length stands there, and if so, allow larger records with --max-record",
+			Advice: "check that this is a 4-byte big-endian length, and if so, raise --max-record",
 		}
 	}
 	end := PrefixBytes + int(length)
@@ -74,7 +74,7 @@ func (c *prefixedCutter) incomplete(part string, missing int) error {
 	return &Error{
 		text: fmt.Sprintf("the input ends in the middle of %s %d, %s: %s missing",
 			part, c.count+1, after, human.IsAre(uint64(missing), "byte")),
-		Advice: "get the rest of the input",
+		Advice: "supply the rest of the input",
 	}
 }
 

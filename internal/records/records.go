@@ -107,6 +107,6 @@ const OverLimit = "is over the limit of "
 func tooLong(unit Unit, number uint64, limit int64) error {
 	return &Error{
 		TooLong: true, Unit: unit, number: number, text: OverLimit + human.Size(limit),
-		Advice: "split it, or allow larger ones with --max-record",
+		Advice: "split it, or raise --max-record",
 	}
 }

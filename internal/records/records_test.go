@@ -240,8 +240,8 @@ func TestALineThatIsNoRecordIsNamed(t *testing.T) {
 	}{
 		{good + `{"data":"four"}`, "line 13 is over the limit of 3 B", true, false},
 		{good + strings.Repeat(" ", 2<<10), "line 13 is over the limit of 3 B", true, false},
-		{good + `{"data":"x`, "line 13 is no record", false, false},
-		{good + `{"level":"info"}`, "line 13 is no record", false, true},
+		{good + `{"data":"x`, "line 13 is not a record", false, false},
+		{good + `{"level":"info"}`, "line 13 is not a record", false, true},
 		{"\xff\xfe{\x00", "the input is UTF-16", false, false},
 	} {
 		_, err := cutAll(Format{Kind: JSON}.Cutter(3), row.text, 100)

@@ -90,7 +90,7 @@ func (f urlOf) set(o *Values, text string) error {
 		return nil
 	}
 	if err := location.Check(text); err != nil {
-		return fmt.Errorf("wants the URL of a bucket, or none: %w", err)
+		return fmt.Errorf("must be the URL of a bucket, or none: %w", err)
 	}
 	*f(o) = text
 	return nil
