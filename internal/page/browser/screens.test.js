@@ -34,10 +34,10 @@ for (const [name, [screen, seen]] of Object.entries(screens)) {
 
 test('a single server shows no role, and its charts have the usual labels', async () => {
   await until(async () => (await (await server.ask('v1/store')).json()).newest_sample);
-  const page = await open(server, 'now'), latency = page.locator('.plot', {hasText: 'Append latency'});
+  const page = await open(server, 'now'), latency = page.locator('.plot', {hasText: 'Latency'});
   assert.ok(await page.locator('header #role').isHidden());
   assert.deepEqual(await page.locator('.plot figcaption span').allTextContents(),
-    ['Records/s', 'Write rate', 'Append latency', 'Fsyncs/s', 'Waiting appends']);
+    ['Records/s', 'Write rate', 'Latency', 'Fsyncs/s', 'Waiting appends']);
   await latency.locator('.value').getByText(/^p50 [\d.]+ [µm]?s$/).waitFor();
   await latency.getByText(/^p99 [\d.]+ [µm]?s/).waitFor();
   await close(page);

@@ -2,9 +2,10 @@
 // the logs of a made-up shop.
 
 import assert from 'node:assert/strict';
-import {cpSync, statSync} from 'node:fs';
+import {cpSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {pathToFileURL} from 'node:url';
+import bundle from 'playwright-core/lib/utilsBundle';
 import {close, directory, end, open, Server, until} from './harness.js';
 
 const [path] = process.argv.slice(2), minutes = 180;
@@ -42,6 +43,21 @@ async function load(server) {
   }
 }
 
+// Shrinks a PNG by replacing each rare colour, such as those at the edges of letters, with a similar, more common one.
+function shrink(file) {
+  const png = bundle.PNG.sync.read(file), pixels = new Uint32Array(new Uint8Array(png.data).buffer);
+  const counts = new Map(), mapped = new Map(), palette = [];
+  const similar = (a, b) => [0, 8, 16].every((bit) => Math.abs((a >> bit & 255) - (b >> bit & 255)) < 24);
+  for (const colour of pixels) counts.set(colour, (counts.get(colour) ?? 0) + 1);
+  for (const [colour, n] of [...counts].sort((a, b) => b[1] - a[1])) {
+    const to = n < 1000 && palette.find((c) => similar(c, colour)) || colour;
+    if (to === colour) palette.push(colour);
+    mapped.set(colour, to);
+  }
+  png.data = Buffer.from(pixels.map((colour) => mapped.get(colour)).buffer);
+  return bundle.PNG.sync.write(png, {colorType: 2, filterType: 0, deflateStrategy: 0});
+}
+
 try {
   const bucket = pathToFileURL(directory()).href;
   const machine = (name, dir) => Server.start(['--cold', bucket, '--lease', '15s', '--name', name], dir);
@@ -55,9 +71,10 @@ try {
   const page = await open(leader, 'records', {context: {viewport: {width: 1280, height: 800}, timezoneId: 'UTC'}});
   await page.locator('#state').getByText('All is well').waitFor();
   await page.locator('.sum').getByText(/^[\d,]+ lines, [\d,]+ errors$/).waitFor();
-  await page.screenshot({path});
+  const picture = shrink(await page.screenshot());
   await close(page);
-  assert.ok(statSync(path).size < 200_000, `${path} is too large for the README`);
+  assert.ok(picture.length < 200_000, `${picture.length} bytes are too many for the README`);
+  writeFileSync(path, picture);
 } finally {
   await end();
 }

@@ -69,7 +69,7 @@ class App {
 
   drawNav() {
     const all = [...(this.may('watch') ? [['now', 'Overview']] : []), ['records', 'Records'], ['streams', 'Streams'],
-      ...(this.may('watch') ? [['events', 'Store events']] : [])];
+      ...(this.may('watch') ? [['events', 'Events']] : [])];
     this.tabs = new Map(all.map(([key, text]) => [key, el('a', {href: `#/${key}`}, text)]));
     fill(this.nav, el('strong.wide', {'aria-hidden': 'true'}, 'aof'), [...this.tabs.values()], hasToken() ? el('button.quiet', {type: 'button', onclick: () => { signOut(); location.reload(); }}, 'Sign out')
       : el('button.quiet', {type: 'button', onclick: () => this.askToken('', true)}, 'Sign in'));

@@ -35,8 +35,8 @@ export class Now {
     this.plots = {
       records: plot('Records/s', rate, counted('Records/s', 'records')),
       bytes: plot('Write rate', (n) => `${size(n)}/s`, counted('Bytes/s', 'bytes')),
-      latency: plot('Append latency', lasting, {name: 'p50', between: 'unknown', pick: (s) => s.append_p50_seconds},
-        {name: 'p99', between: 'unknown', pick: (s) => s.append_p99_seconds}),
+      latency: plot('Latency', lasting, {name: 'Append p50', between: 'unknown', pick: (s) => s.append_p50_seconds},
+        {name: 'Append p99', between: 'unknown', pick: (s) => s.append_p99_seconds}),
       syncs: plot('Fsyncs/s', rate, counted('Fsyncs/s', 'syncs')),
       waiting: plot('Waiting appends', count, {name: 'Waiting for space', between: 'none', pick: (s) => s.waiting}),
     };
