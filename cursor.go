@@ -181,7 +181,8 @@ func (r *Reader) confirm() error {
 	return nil
 }
 
-const anotherLife = "its record is of a life that has no such record in this store: the store was put back from an older copy, or the record was lost in a crash"
+const anotherLife = "this store does not have the cursor's record: the store was restored from an older copy, " +
+	"or the record was lost in a crash"
 
 // other says why found is not the record that the reader's cursor saw, or returns "" if it is. Epochs are counted, so a
 // store that was put back from a copy can use the same epoch again, for other records.

@@ -151,7 +151,7 @@ func (c *candidate) act(ctx context.Context, head *cold.Head) (s *Store, pause t
 		c.endInterim()
 	}
 	if len(c.asked) > 0 && stand != atHome && c.watch.Alive() {
-		c.answer(fmt.Errorf("%w: %s is alive: it changed the bucket's manifest %v ago", ErrFenced,
+		c.answer(fmt.Errorf("%w: %s is still running: it changed the bucket's manifest %v ago", ErrFenced,
 			nameIn(head.Lease), c.watch.Still().Round(time.Second)))
 	}
 	due := c.watch.MayTake() || len(c.asked) > 0 && c.watch.Quiet()

@@ -172,7 +172,7 @@ func TestACursorOfOtherRecordsIsRefused(t *testing.T) {
 	copied.diverges(cursor, "after seq 12: there is no such record", "the stream has seq 1 to 10")
 	copied.crash("not 11\n")
 	copied.okPipe("not 12\n", "append", "orders")
-	copied.diverges(cursor, "life")
+	copied.diverges(cursor, "does not have the cursor's record")
 	c.ok("rm", "orders")
 	c.okPipe("1\n2\n3\n4\n5\n6\n7\n8\n9\n10\n11\n12\n", "append", "orders")
 	c.diverges(cursor, "another stream", "the stream has seq 1 to 12")

@@ -299,5 +299,5 @@ func TestADiskWithoutInodesIsNotToldToHaveTooFewBytes(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
 	c.mount("none", "tmpfs", 0, "size=64m,nr_inodes=4")
-	c.wantFailure(c.pipe("one\n", "append", "orders"), exitIO, "as many files as it can have", "`df -i`")
+	c.wantFailure(c.pipe("one\n", "append", "orders"), exitIO, "run out of inodes", "`df -i`")
 }

@@ -134,7 +134,7 @@ func hiddenRecords(o *onCall) {
 	open := o.takeApart(aof.FileOpen)
 	o.flip(open.path, open.ofKind(1)[1].off+16)
 	o.begin()
-	o.quoted(o.refused(), "it is not known whose they were")
+	o.quoted(o.refused(), "their stream is not known")
 	o.must(os.Mkdir(o.at("mnt"), 0o700))
 	o.ends(exitDamage, "aof backup")
 	o.types("aof cat STREAM")
@@ -234,7 +234,7 @@ func noInodes(o *onCall) {
 	for o.pipe(line, "append", "orders").code == exitDone {
 		want += line
 	}
-	o.quoted(o.pipe(line, "append", "orders").stderr, "the disk has as many files as it can have")
+	o.quoted(o.pipe(line, "append", "orders").stderr, "the disk has run out of inodes")
 	o.wantText(o.types("df -i"), "100%")
 	o.must(os.RemoveAll(o.at("var/junk")))
 	o.over(want)

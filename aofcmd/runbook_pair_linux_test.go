@@ -100,7 +100,7 @@ func aTakeover(o *onCall) {
 	leader.c.okPipe("1\n", "append", "orders", "--ack", "bucket")
 	o.joins("aof serve")
 	o.service.becomes(wire.RoleFollows)
-	o.quoted(o.ends(exitUnavailable, "aof promote").stderr, "is alive")
+	o.quoted(o.ends(exitUnavailable, "aof promote").stderr, "is still running")
 	leader.kill()
 	o.until(func() error { // the last renewal is a sign of life for a while
 		if r := o.finish(o.shell("aof promote")); r.code != exitDone {

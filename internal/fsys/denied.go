@@ -153,7 +153,7 @@ func (d *dirFS) unmade(err error, name string) error {
 type noInodesError struct{ err error }
 
 func (e *noInodesError) Error() string {
-	return e.err.Error() + ": the disk has as many files as it can have"
+	return e.err.Error() + ": the disk has run out of inodes"
 }
 
 func (e *noInodesError) Unwrap() error { return e.err }

@@ -69,7 +69,7 @@ func (r *Recovery) data(f *File, fr segment.Frame) {
 	if l == nil {
 		r.add(read.Damage{
 			File: f.Name(), Offset: fr.Offset, Length: fr.Length, Ordinal: fr.Ordinal, First: fr.First, Last: fr.Last(),
-			Problem: "records of a stream that no decision created",
+			Problem: "records of a stream whose creation is not recorded",
 		})
 		r.strangers = true
 		return
@@ -97,7 +97,8 @@ func (r *Recovery) damaged(f *File, h segment.Hole) {
 		if h.End-h.Off == segment.MarkBytes && h.End < f.Size() { // at the end of a truncated file, more may have been lost
 			return
 		}
-		r.readOnly(fmt.Sprintf("acknowledged frames in %s at %d..%d do not verify, and it is not known whose they were", f.Name(), h.Off, h.End))
+		r.readOnly(fmt.Sprintf("acknowledged frames in %s at %d..%d do not verify, and their stream is not known",
+			f.Name(), h.Off, h.End))
 		return
 	}
 	if h.Records.Padding && len(h.Records.Faults) == 0 {

@@ -376,7 +376,7 @@ func TestAFollowerWithAFullDiskGoesOnFollowing(t *testing.T) {
 func TestTakeIsRefusedWhileTheLeaderLives(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a, b := w.followed()
-		kit.ExpectSays(t, "take", b.store.Take(kit.Ctx), aof.ErrFenced, "alive")
+		kit.ExpectSays(t, "take", b.store.Take(kit.Ctx), aof.ErrFenced, "is still running")
 		a.dies()
 		pass(term / 2)
 		began := time.Now()

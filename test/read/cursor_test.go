@@ -74,7 +74,8 @@ func TestACursorOfADeadLife(t *testing.T) {
 		for name, next := range kit.Nexts() {
 			_, err := kit.Resumed(t, st, lost.String(), next)
 			var diverged *aof.DivergedError
-			if !errors.As(err, &diverged) || diverged.Seq != 4 || diverged.Stream != "s" || !strings.Contains(diverged.Why, "life") {
+			if !errors.As(err, &diverged) || diverged.Seq != 4 || diverged.Stream != "s" ||
+				!strings.Contains(diverged.Why, "does not have the cursor's record") {
 				t.Errorf("%s behind the lost record: %v", name, err)
 			}
 			if got, err := kit.Resumed(t, st, kept, next); got != 4 || err != nil {
