@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/aoftest"
+	"github.com/aof2/aof/internal/wire"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
 	"github.com/aof2/aof/test/kit/pipes"
@@ -43,6 +44,17 @@ func withBucket(t *testing.T, o aofhttp.Options, use func(s bucketSite)) {
 		equal(t, outcome(s.ask("POST", records+"?create=true&ack=Bucket", "one")), "201 1 true ")
 		equal(t, store.Stats().OnlyHere.Records, uint64(0))
 		use(s)
+	})
+}
+
+func TestRecordsInTheJournalTailCountAsUploaded(t *testing.T) {
+	withBucket(t, aofhttp.Options{}, func(s bucketSite) {
+		equal(t, outcome(s.ask("POST", records+"?ack=bucket", "two")), "201 2 true ")
+		equal(t, s.ask("POST", records, "three").StatusCode, http.StatusCreated)
+		places := decode[wire.Places](t, s.ask("GET", "/v1/streams/s/places", "").body).Places
+		if p := places[len(places)-1]; p.First != 2 || p.Last != 3 || p.Key != "" || p.Only != 1 {
+			t.Errorf("only record 3 is not uploaded, but the last range is %+v", p)
+		}
 	})
 }
 

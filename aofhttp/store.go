@@ -222,11 +222,14 @@ func (c *call) places() error {
 	if err != nil {
 		return err
 	}
+	soon, cancel := context.WithTimeout(c.ctx(), time.Second)
+	defer cancel()
+	uploaded, _ := st.InBucket(soon) // without a bucket or its response, only packs count as uploaded
 	b := st.Bounds()
 	all := []wire.Place{}
 	for _, p := range st.Places() {
 		if uint64(p.Last) >= from && (!given || uint64(p.First) <= to) {
-			all = append(all, wire.OfPlace(p))
+			all = append(all, wire.OfPlace(p, uploaded))
 		}
 	}
 	return c.answer(http.StatusOK, wire.Places{Stream: c.name, First: b.First, Last: b.Durable, Places: joined(all, int(cells))})

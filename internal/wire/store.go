@@ -27,8 +27,9 @@ type Place struct {
 	Damage string `json:"damage,omitempty"`
 }
 
-// OfPlace describes one range.
-func OfPlace(p aof.PlaceInfo) Place {
+// OfPlace describes one range. The bucket has the stream's readable records up to uploaded, whether in packs or in the
+// journal tail.
+func OfPlace(p aof.PlaceInfo, uploaded aof.Seq) Place {
 	w := Place{
 		First: p.First, Last: p.Last, Newest: Moment(p.Newest), Bytes: p.Bytes,
 		File: p.File, Pack: p.Pack, Path: p.Path, Key: p.Key, Damage: p.Damage,
@@ -42,10 +43,10 @@ func OfPlace(p aof.PlaceInfo) Place {
 	case aof.TierCold:
 		w.Cold = n
 	default:
-		w.Damaged = n
+		w.Damaged, uploaded = n, 0
 	}
-	if p.Key == "" {
-		w.Only = n
+	if p.Key == "" && p.Last > uploaded {
+		w.Only = min(n, uint64(p.Last-uploaded))
 	}
 	return w
 }

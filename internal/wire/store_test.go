@@ -10,13 +10,13 @@ import (
 
 func TestJoinedRangesHideNoRecord(t *testing.T) {
 	newest := time.Unix(60, 0)
-	got := wire.OfPlace(aof.PlaceInfo{First: 1, Last: 1, Bytes: 1, Tier: aof.TierCold, Key: "k", Pack: 1})
+	got := wire.OfPlace(aof.PlaceInfo{First: 1, Last: 1, Bytes: 1, Tier: aof.TierCold, Key: "k", Pack: 1}, 0)
 	for _, p := range []aof.PlaceInfo{
 		{First: 2, Last: 3, Bytes: 1, Tier: aof.TierWarm, Key: "k", Newest: newest},
 		{First: 4, Last: 6, Bytes: 1, Damage: "a checksum"},
 		{First: 7, Last: 10, Bytes: 1, Tier: aof.TierHot, Newest: newest.Add(-time.Second)},
 	} {
-		next := wire.OfPlace(p)
+		next := wire.OfPlace(p, 0)
 		got.Join(&next)
 	}
 	want := wire.Place{
