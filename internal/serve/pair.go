@@ -62,19 +62,19 @@ func (s *Server) watch(ctx context.Context, store *aof.Store) (lost bool) {
 		t := store.Turn()
 		switch role := wire.RoleOf(&t); {
 		case t.Lost != nil:
-			s.o.Logger.Warn("another machine has taken over: this one closes the store, and follows", "error", t.Lost)
+			s.o.Logger.Warn("another machine has taken over: reopening the store as a follower", "error", t.Lost)
 			return true
 		case role+t.Leader == said:
 		case role == wire.RoleLeads:
-			s.o.Logger.Info("this machine leads", "name", name, "lease", t.Lease.String())
+			s.o.Logger.Info("this machine is the leader", "name", name, "lease", t.Lease.String())
 		case role == wire.RoleLapsed:
-			s.o.Logger.Warn("the lease has run out: appends are refused until it is renewed", "error", t.Problem)
+			s.o.Logger.Warn("the lease has expired: appends are refused until it is renewed", "error", t.Problem)
 		case t.Leader == "":
-			s.o.Logger.Info("this machine follows, and knows of no leader", "name", name)
+			s.o.Logger.Info("this machine is a follower, and no leader is known", "name", name)
 		case t.Leader == name:
-			s.o.Logger.Warn("this machine follows a leader with the same name: give each its own --name", "name", name)
+			s.o.Logger.Warn("the leader has the same name as this follower: give each its own --name", "name", name)
 		default:
-			s.o.Logger.Info("this machine follows", "name", name, "leader", t.Leader, "address", t.Address)
+			s.o.Logger.Info("this machine is a follower", "name", name, "leader", t.Leader, "address", t.Address)
 		}
 		said = wire.RoleOf(&t) + t.Leader
 		s.notify("STATUS=" + wire.RoleOf(&t))
