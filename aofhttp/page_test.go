@@ -197,7 +197,8 @@ func TestAStoreSaysWhatIsWrong(t *testing.T) {
 		if len(found) != 1 || found[0].Kind != "only-here" || found[0].Urgent {
 			t.Fatalf("two hours after the last record: %+v", found)
 		}
-		if !strings.Contains(page(t, "runbook.md"), "\n## "+found[0].Runbook+"\n") {
+		runbook, anchor := page(t, "runbook.md"), strings.ReplaceAll(strings.ToLower(found[0].Runbook), " ", "-")
+		if !strings.Contains(runbook, "\n## "+found[0].Runbook+"\n") && !strings.Contains(runbook, `id="`+anchor+`"`) {
 			t.Errorf("the runbook has no section %q", found[0].Runbook)
 		}
 	})

@@ -18,7 +18,7 @@ func (s *State) notUploading() *wire.Finding {
 	if err == nil || errors.Is(s.Writable, aof.ErrFull) { // then it is the reason of that
 		return nil
 	}
-	f := &wire.Finding{Kind: "not-uploading", Why: bucketReason(err), Runbook: "The upload backlog is growing"}
+	f := &wire.Finding{Kind: "not-uploading", Why: bucketReason(err), Runbook: "Only here grows"}
 	f.What = "Uploads have stopped: the bucket is unavailable."
 	if refusesPuts(err) {
 		f.What = "Uploads have stopped: the bucket rejects writes."
@@ -27,7 +27,7 @@ func (s *State) notUploading() *wire.Finding {
 	}
 	switch advice := object.Advice(err); {
 	case errors.Is(err, aof.ErrFenced):
-		f.Kind, f.Urgent, f.Runbook = "fenced", true, "A copy of the store was used"
+		f.Kind, f.Urgent, f.Runbook = "fenced", true, "Somebody used a copy of the store"
 		f.Do = "Decide which store should own the bucket. If it is this one, run `aof upload --adopt`."
 		if s.Backup {
 			f.What = s.isBackup() + ", so nothing is uploaded."
@@ -103,7 +103,7 @@ func (s *State) unable() *wire.Finding {
 	} {
 		if one.err != nil {
 			advice := cmp.Or(object.Advice(one.err), "run `aof probe BUCKET_URL` to see how the bucket responds")
-			return &wire.Finding{Kind: "bucket", What: one.what, Why: bucketReason(one.err), Do: sentence(advice) + " " + one.ends, Runbook: "The upload backlog is growing"}
+			return &wire.Finding{Kind: "bucket", What: one.what, Why: bucketReason(one.err), Do: sentence(advice) + " " + one.ends, Runbook: "Only here grows"}
 		}
 	}
 	return nil

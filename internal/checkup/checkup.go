@@ -127,7 +127,7 @@ func (s *State) alone() *wire.Finding {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "only-here", Runbook: "The upload backlog is growing",
+		Kind: "only-here", Runbook: "Only here grows",
 		What: fmt.Sprintf("%d records are not yet uploaded; the oldest has waited %s.", here.Records, lasting(here.Oldest)),
 		Do:   "Run `aof upload` to upload them now, or set `upload_every` so that `aof serve` uploads regularly.",
 	}
@@ -176,7 +176,7 @@ func (s *State) backup() *wire.Finding {
 		return nil
 	}
 	return &wire.Finding{
-		Kind: "backup", What: s.isBackup() + ".", Runbook: "A copy of the store was used",
+		Kind: "backup", What: s.isBackup() + ".", Runbook: "Somebody used a copy of the store",
 		Why: "It lacks the original store's later records, and records appended here do not reach the original",
 		Do: "If it was started by mistake, stop it and start the original store. To use it as the store from now on, " +
 			"run `aof retention run --confirm`, which also enables retention by age.",
@@ -201,7 +201,7 @@ func (s *State) unchecked() *wire.Finding {
 	case s.Awaited && s.Stats.UploadErr == nil && s.Now.Sub(seen) > latelyIs:
 		return &wire.Finding{
 			Kind: "unchecked", What: "The bucket has not responded yet, so its state is unknown.",
-			Do: "Run `aof status` in a minute to see the result.", Runbook: "The upload backlog is growing",
+			Do: "Run `aof status` in a minute to see the result.", Runbook: "Only here grows",
 		}
 	}
 	return nil

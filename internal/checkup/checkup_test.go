@@ -32,6 +32,20 @@ func since(minutes int, set func(i int, s *wire.Sample)) (all []wire.Sample) {
 
 func nothing(int, *wire.Sample) {}
 
+// renamed are the sections whose headings have changed. Health checks keep their released names, which scripts may
+// compare, so they never use these headings.
+var renamed = []string{
+	"The upload backlog is growing", "The lease has expired", "No follower is ready", "A failover has happened",
+	"A failover rolled back records", "A copy of the store was used",
+}
+
+// hasSection reports whether the web UI finds the section that a health check names.
+func hasSection(runbook []byte, name string) bool {
+	anchor := `<a id="` + strings.ReplaceAll(strings.ToLower(name), " ", "-") + `"></a>`
+	lines := strings.Split(string(runbook), "\n")
+	return !slices.Contains(renamed, name) && (slices.Contains(lines, "## "+name) || slices.Contains(lines, anchor))
+}
+
 // Each state leads to one finding and no other, and that to a section of the runbook that there is.
 func TestFindings(t *testing.T) {
 	runbook, err := os.ReadFile("../../docs/runbook.md")
@@ -131,7 +145,7 @@ func TestFindings(t *testing.T) {
 			if !slices.Contains(checkup.Kinds, row.kind) {
 				t.Errorf("%s is not among the kinds", row.kind)
 			}
-			if !strings.Contains(string(runbook), "\n## "+found[0].Runbook+"\n") {
+			if !hasSection(runbook, found[0].Runbook) {
 				t.Errorf("the runbook has no section %q", found[0].Runbook)
 			}
 		})

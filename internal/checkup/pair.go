@@ -37,7 +37,7 @@ func (s *State) lapsed() *wire.Finding {
 		Kind: "lapsed", Urgent: true, What: "Appends are refused: the lease has expired.",
 		Why:     fmt.Sprintf("It was not renewed within %s, and another machine may have taken over", s.Pair.Lease()),
 		Do:      "Run `aof probe BUCKET_URL` here. Once the bucket responds, this machine resumes or becomes a follower.",
-		Runbook: "The lease has expired",
+		Runbook: "The lease has run out",
 	}
 	if s.Pair.Problem != "" {
 		f.Why += ": " + bucketReason(errors.New(s.Pair.Problem))
@@ -53,7 +53,7 @@ func (s *State) stale() *wire.Finding {
 		Kind: "stale", Urgent: true, What: "This machine may be out of date, so it is not ready and serves no live readers.",
 		Why:     Reason(errors.New(s.Pair.Stale)),
 		Do:      "Read from the other machine if it is ready. This one recovers automatically once the cause is fixed.",
-		Runbook: "The lease has expired",
+		Runbook: "The lease has run out",
 	}
 }
 
@@ -69,7 +69,7 @@ func (s *State) uploadInterval() *wire.Finding {
 	return &wire.Finding{
 		Kind: "upload-interval", What: "With this upload_every, a failover can roll back " + span + ".",
 		Do:      "Remove `upload_every` on both machines; the default is one second. Appends with `ack=bucket` are safe.",
-		Runbook: "The lease has expired",
+		Runbook: "The lease has run out",
 	}
 }
 
@@ -92,7 +92,7 @@ func (s *State) tokensDiffer() *wire.Finding {
 	return &wire.Finding{
 		Kind: "tokens-differ", What: f.Name + " has different tokens, so a failover may lock clients out.",
 		Do:      "Copy `tokens.toml` to that machine. No restart is needed; this warning clears within a minute.",
-		Runbook: "No follower is ready",
+		Runbook: "Nobody can take over",
 	}
 }
 
@@ -105,7 +105,7 @@ func (s *State) followerKept() *wire.Finding {
 		Kind:    "follower-kept",
 		What:    fmt.Sprintf("%s holds %s that a failover rolled back.", f.Name, plural(f.Kept, "record")),
 		Do:      "Run `aof kept` on that machine to list them and see how to append them again.",
-		Runbook: "A failover rolled back records",
+		Runbook: "A takeover took back records",
 	}
 }
 
@@ -120,7 +120,7 @@ func (s *State) behind() *wire.Finding {
 			wire.Ago(here.Oldest), plural(here.Records, "record")),
 		Why:     fmt.Sprintf("Records should be uploaded within %s", s.UploadEvery),
 		Do:      "Run `aof upload` to upload them now and see how long it takes. The network may be too slow for the load.",
-		Runbook: "The lease has expired",
+		Runbook: "The lease has run out",
 	}
 }
 
@@ -131,7 +131,7 @@ func (s *State) noFollower() *wire.Finding {
 	return &wire.Finding{
 		Kind: "no-follower", What: "There is no follower, so failover is not possible.",
 		Do:      "Start `aof serve` on another machine with the same bucket and lease. It is detected within a minute.",
-		Runbook: "No follower is ready",
+		Runbook: "Nobody can take over",
 	}
 }
 
@@ -157,7 +157,7 @@ func (s *State) stuck() *wire.Finding {
 	found := &wire.Finding{
 		Kind: "follower-stuck", What: name + " could not take over if the leader failed.", Why: why,
 		Do:      "Run `aof probe BUCKET_URL` on that machine to see which operations fail and which permissions they need.",
-		Runbook: "No follower is ready",
+		Runbook: "Nobody can take over",
 	}
 	if s.follows() && s.Pair.Leader == "" {
 		found.Urgent, found.What = true, found.What+" No leader is known."
@@ -173,6 +173,7 @@ func (s *State) stuck() *wire.Finding {
 // stuckCauses are the problems of a follower that a probe does not show. The leader knows them only as text.
 var stuckCauses = []struct{ says, do string }{
 	{"no space for the store", "Free disk space on that machine."},
+	{"no room for the store", "Free disk space on that machine."}, // as an older follower reports it
 	{"WarmBudget", "Give that machine the leader's `warm_budget`, and restart it."},
 	{"its owner has no lease", "Restart the other server with `--lease`. If it is gone, run `aof promote` here."},
 	{"does not start a new log", "Mount the bucket's disk, or correct its URL."},
@@ -186,7 +187,7 @@ func (s *State) sameName() *wire.Finding {
 		Kind: "same-name", What: fmt.Sprintf("This machine and the leader are both called %s.", s.Pair.Name),
 		Why:     "Failover still works, but logs and the web UI cannot distinguish the two machines",
 		Do:      "Give each a unique `--name`. If the leader was this machine in another directory, failover clears this.",
-		Runbook: "No follower is ready",
+		Runbook: "Nobody can take over",
 	}
 }
 
@@ -206,7 +207,7 @@ func (s *State) tookOver() *wire.Finding {
 	return &wire.Finding{
 		Kind: "takeover", What: fmt.Sprintf("This machine took over from %s at %s.", s.Pair.From, at.UTC().Format(minute)),
 		Why: why, Do: do + " This warning clears after ten minutes.",
-		Runbook: "A failover has happened",
+		Runbook: "Another machine has taken over",
 	}
 }
 
@@ -219,10 +220,10 @@ func (s *State) kept() *wire.Finding {
 		records += k.Records
 	}
 	f := &wire.Finding{
-		Kind: "kept", What: fmt.Sprintf("A failover rolled back %s, which only this machine has.", plural(records, "record")),
-		Why:     "They had not been uploaded when the other machine took over",
+		Kind: "kept", What: fmt.Sprintf("A failover rolled back %s, which this machine has saved.", plural(records, "record")),
+		Why:     "The bucket did not have them when the other machine took over",
 		Do:      "Run `aof kept` here to list them and see how to append them again. Deleting them clears this warning.",
-		Runbook: "A failover rolled back records",
+		Runbook: "A takeover took back records",
 	}
 	if records == 0 {
 		f.What = "A failover rolled back deletions, trims or retention changes that had not been uploaded."

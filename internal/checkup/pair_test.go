@@ -81,7 +81,7 @@ func TestFindingsOfAPair(t *testing.T) {
 		}
 		if len(found) != 1 || found[0].Kind != row.kind || !slices.Contains(checkup.Kinds, row.kind) ||
 			!strings.Contains(found[0].What+found[0].Why+found[0].Do, row.says) ||
-			!strings.Contains(string(runbook), "\n## "+found[0].Runbook+"\n") {
+			!hasSection(runbook, found[0].Runbook) {
 			t.Errorf("%s: found %+v", name, found)
 		}
 	}

@@ -38,7 +38,7 @@ func (s *State) full() *wire.Finding {
 		f.What = fail + ": the disk has no inodes left for new files."
 	case full.UploadErr != nil:
 		f.What, f.Why = fail+": there is no space left for the upload backlog.", bucketReason(full.UploadErr)
-		f.Runbook = "The upload backlog is growing"
+		f.Runbook = "Only here grows"
 		f.Do = "Restore access to the bucket." + resumes + " Until then, trim streams to free space." + s.largest()
 	case full.Backlog > 0:
 		f.What = fail + ": compression has stalled, and its backlog has reached the limit."

@@ -95,7 +95,7 @@ type Finding struct {
 	What    string `json:"what"`   // happens, in a sentence
 	Why     string `json:"why,omitempty"`
 	Do      string `json:"do"`      // first
-	Runbook string `json:"runbook"` // the heading in docs/runbook.md
+	Runbook string `json:"runbook"` // a section of docs/runbook.md, by its heading or its anchor's words
 }
 
 // Queues is the pending work.

@@ -11,11 +11,12 @@ async function read(name) {
   return pages.get(name);
 }
 
-/** The section of the runbook below a heading, as elements. */
+/** A section of the runbook, as elements. A released name that is no longer a heading has an anchor instead. */
 export async function section(heading) {
   const text = await read('runbook.md');
   const lines = text.split('\n');
-  const from = lines.indexOf(`## ${heading}`);
+  const anchor = `<a id="${heading.toLowerCase().replaceAll(' ', '-')}"></a>`;
+  const from = lines.findIndex((l) => l === `## ${heading}` || l === anchor);
   if (from < 0) return [el('p', null, `The runbook has no section "${heading}".`)];
   const length = lines.slice(from + 1).findIndex((l) => l.startsWith('## '));
   return blocks(lines.slice(from + 1, length < 0 ? undefined : from + 1 + length));
@@ -43,7 +44,7 @@ function blocks(lines) {
   };
   while (i < lines.length) {
     const line = lines[i], item = /^( *)(-|\d+\.) /.exec(line);
-    if (!line.trim() || line.startsWith('<a id=')) i++; // An anchor keeps links to an earlier heading working.
+    if (!line.trim() || line.startsWith('<a id=')) i++;
     else if (line.trim().startsWith('```')) {
       i++;
       const code = take((l) => !l.trim().startsWith('```')).join('\n');
