@@ -352,7 +352,7 @@ func (a *app) explainServer(err error) error {
 	case errors.As(err, &refused) && refused.Kind == "not-leader":
 		f.what = a.who() + ": " + refused.Detail
 		f.do = "nothing was changed. Name both machines with --server URL,URL. If neither is the leader, " +
-			"`aof status` shows why"
+			"`aof status` on each machine shows why"
 	case errors.As(err, &refused):
 		f.what, f.do = a.who()+": "+refused.Detail, "nothing was changed"
 		if refused.Retry {

@@ -33,6 +33,8 @@ failed health checks are in "findings".`,
 func status(ctx context.Context, a *app) error {
 	o, s, err := firstLook(ctx, a)
 	switch {
+	case errors.Is(err, errNotServed) && pairName(a.dir) != "":
+		return err // a follower's directory holds no store, and a former leader's may be out of date
 	case errors.Is(err, errNotServed) && a.json:
 		return cmp.Or(a.withView(ctx, func(*aof.View) error { return nil }), err)
 	case errors.Is(err, errNotServed):

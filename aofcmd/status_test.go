@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -57,4 +59,23 @@ func TestStatusFailsOnlyIfAHealthCheckIsUrgent(t *testing.T) {
 			t.Errorf("urgent %v, as JSON: %+v", urgent, r)
 		}
 	}
+}
+
+func TestStatusOfAStoppedFollowerIsUnavailable(t *testing.T) {
+	t.Parallel()
+	c := newCLI(t)
+	c.must(os.MkdirAll(c.dir, 0o700))
+	c.must(os.WriteFile(filepath.Join(c.dir, "pair.txt"), []byte("logs-2\n"), 0o600))
+	c.fails(exitUnavailable, []string{"no program is serving the store"}, "status")
+}
+
+func TestStatusBlamesAnOutageNotTheToken(t *testing.T) {
+	t.Parallel()
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		_, _ = w.Write([]byte(`{"kind":"not-leader","detail":"no machine of the pair leads"}`))
+	}))
+	t.Cleanup(proxy.Close)
+	c := &cli{t: t, server: proxy.URL}
+	c.fails(exitUnavailable, []string{"no machine of the pair leads", "on each machine"}, "status")
 }

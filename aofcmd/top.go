@@ -182,17 +182,21 @@ func (a *app) explainTop(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.As(err, &refused):
+	case errors.As(err, &refused) && refused.Kind == "forbidden":
 		return &failure{
 			code: exitUnavailable, err: err, what: refused.Detail,
 			do: "`aof token create NAME --allow watch` creates a token with the required permission",
 		}
-	case a.server != nil:
+	case a.server != nil || refused != nil:
 		return a.explainServer(err)
+	case os.IsTimeout(err):
+		const do = "check whether it is stopped, or waiting for its disk"
+		return &failure{code: exitUnavailable, err: err, what: a.who() + " does not respond", do: do}
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED):
 		return &failure{
 			code: exitUnavailable, err: errNotServed, what: "no program is serving the store in " + a.dir,
-			do: "health checks need a running server. Start one with `aof serve`, or check the files with `aof verify`",
+			do: "health checks need `aof serve`, or a Go program that calls aofcmd.ServeLocal. " +
+				"Without one, check the files with `aof verify`",
 		}
 	}
 	return err

@@ -201,6 +201,9 @@ func (f *Follower) text() string {
 	if f.Trouble() != "" {
 		can = "and cannot take over"
 	}
+	if f.SeenSeconds > 0 { // the follower may have failed since
+		can += " (reported " + Ago(secondsOf(f.SeenSeconds)) + " ago)"
+	}
 	return fmt.Sprintf("%s follows, %s behind, %s", f.Name, Ago(secondsOf(f.BehindSeconds)), can)
 }
 
