@@ -97,7 +97,7 @@ type Options struct {
 	// only once, after Open. UploadEvery needs Cold. With Forever, records are uploaded when their journal file is
 	// full, which can take weeks.
 	//
-	// 0 means one second with a Lease or in a bucket that was first used with this version, and Forever otherwise.
+	// 0 means one second. Without a Lease, it means Forever in a bucket created before format 3.
 	//
 	// An upload needs one small write to the bucket and one check. The first after Open closes the open journal file,
 	// and needs more requests.

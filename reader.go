@@ -56,7 +56,7 @@ type ReaderOptions struct {
 
 	// InBucket returns a record only once it is in the bucket, where it survives the loss of the disk or the machine.
 	// Use it where a record has an external effect, such as a payment. Last and ToNewest count from the newest record
-	// in the bucket. The Reader starts no upload, so set Options.UploadEvery, or append with AckBucket.
+	// in the bucket. The Reader starts no upload: a record appears after the next one.
 	//
 	// The first such Reader after Open reads the bucket, and fails with ErrUnavailable if it does not respond. If
 	// another store has claimed the bucket, or this one is read-only, the Reader returns ErrFenced or ErrReadOnly in

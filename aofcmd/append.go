@@ -179,7 +179,10 @@ func (o *cutOptions) check(given bool) (f records.Format, err error) {
 	}
 	if o.year.set && (!o.timed || o.year.value < 1000 || o.year.value > 9999) {
 		const do = "for example: aof append web1 syslog.1 --event-time --year 2025"
-		return f, usagef(do, "--year must have four digits, needs --event-time, and cannot be used with --follow")
+		if !o.timed {
+			return f, usagef(do, "--year needs --event-time, and cannot be used with --follow")
+		}
+		return f, usagef(do, "--year must have four digits")
 	}
 	f = records.Format{Whole: o.whole, Timed: o.timed}
 	if o.timed {

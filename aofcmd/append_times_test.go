@@ -44,8 +44,7 @@ func TestTheYearOfAnImportContinuesAcrossFilesAndSkippedLines(t *testing.T) {
 	if got := c.ok("cat", "web", "--format", "json"); !strings.Contains(got, `"event_time":"2024-02-29T10:00:00Z"`) {
 		t.Errorf("got %s", got)
 	}
-	c.fails(exitUsage, []string{"--year must have four digits, needs --event-time"}, "append", "web", older, "--year",
-		"2023")
+	c.fails(exitUsage, []string{"--year needs --event-time"}, "append", "web", older, "--year", "2023")
 	c.fails(exitUsage, []string{"four digits"}, "append", "web", older, "--event-time", "--year", "23")
 	c.fails(exitUsage, []string{"cannot be used with --follow"}, "append", "web", older, "--follow", "--year", "2023")
 }

@@ -246,6 +246,8 @@ func (h *hits) noteEnd(note noter, printed uint64, ended error) {
 	case h.cut:
 		note("some records before a match were omitted: cat buffers at most %d MiB of context", heldBytes>>20)
 	case printed > 0 || ended != nil && !errors.Is(ended, io.EOF):
+	case h.seen == 0:
+		note("there are no records to search in this range")
 	case h.errors && h.text != nil:
 		note("no error with that text among %s", plural(h.seen, "record"))
 	case h.errors:

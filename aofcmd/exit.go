@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/internal/checkup"
+	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/human"
 	"github.com/aof2/aof/object"
 )
@@ -363,6 +364,7 @@ var causes = []struct {
 		"All other records can still be read"},
 	{aof.ErrStale, exitUnavailable, "run the same command again: a running program changed the store during the read"},
 	{syscall.ENOSPC, exitIO, "free space on that disk, or trim streams with `aof trim`" + runAgain},
+	{fsys.ErrNoSpace, exitIO, "free disk space, trim streams, or raise hot_budget or warm_budget" + runAgain},
 	{aof.ErrFull, exitIO, "free space on that disk, trim streams with `aof trim`, or raise hot_budget and warm_budget" + runAgain},
 	{syscall.EROFS, exitUnavailable, "the disk is read-only, so only ls, info, segments, verify and cat --read-only work"},
 	{fs.ErrPermission, exitUnavailable, "run as a user with write access, or use ls, info, segments, " +

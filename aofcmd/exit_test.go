@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/object"
 )
 
@@ -25,6 +26,7 @@ func TestEveryErrorHasItsExitCodeAndAdvice(t *testing.T) {
 		do   string
 	}{
 		{"wrong usage", usagef("do this", "wrong"), exitUsage, "do this"},
+		{"a budget stops a repair", fmt.Errorf("compress: %w", fsys.ErrNoSpace), exitIO, "warm_budget"},
 		{"no store", noStore("d"), exitNotFound, "--dir"},
 		{"a URL for a directory", noStore("file:///d"), exitNotFound, "--bucket URL"},
 		{"no stream", streamError("d", "s", aof.Recovery{}, fmt.Errorf("x: %w", aof.ErrNotFound)), exitNotFound, "aof ls"},

@@ -229,7 +229,7 @@ func (r *storeReport) onlyHereText(found aof.Recovery) string {
 		return plural(records,
 			"record") + " would be lost with the disk; uploads have stopped, so save them with `aof backup`"
 	}
-	return plural(records, "record") + " would be lost with the disk; `aof upload` uploads them"
+	return "up to " + plural(records, "record") + " would be lost with the disk; `aof upload` uploads them"
 }
 
 // goneDirectory is the directory that the URL of a bucket names, if it is not there.

@@ -49,7 +49,7 @@ func TestInfoOfTheStoreNamesWhoHoldsOnToRoom(t *testing.T) {
 		t.Errorf("with room there is\n%s", text)
 	}
 	c.wantText(c.ok("info", "--config", hot), "\npins hot   audit, orders\n")
-	if full := decode[storeReport](t, c.ok("info", "--json", "--config", hot)).Full; !strings.Contains(full, "do not fit into the budget of 8.0 MiB") || got.Full != "" {
+	if full := decode[storeReport](t, c.ok("info", "--json", "--config", hot)).Full; !strings.Contains(full, "would exceed the budget of 8.0 MiB") || got.Full != "" {
 		t.Errorf("with the budget it is full because %q, and without because %q", full, got.Full)
 	}
 	c.wantText(c.ok("info", "--config", hot), "\nspace      none, so appends will fail once the open file is full: ")
@@ -114,7 +114,7 @@ func TestInfoTellsWhatTheBucketDoesNotHave(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(c.dir, settings.FileName), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c.wantText(c.ok("info"), "\nto upload  none\n", "\nbacklog    10 records would be lost with the disk; `aof upload`")
+	c.wantText(c.ok("info"), "\nto upload  none\n", "\nbacklog    up to 10 records would be lost with the disk; `aof upload`")
 	c.ok("upload")
 	c.wantText(c.ok("info"), "\nbacklog    none: every record was uploaded; `aof verify --objects` checks")
 	if err := os.Rename(bucket, bucket+".away"); err != nil {

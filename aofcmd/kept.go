@@ -32,7 +32,8 @@ the failover, the command stops until you choose --equal skip (for records with 
 --equal append (for records that can be identical by chance).
 
 With --json, the list is one object, and append prints one per directory. A stream may also have
-unreadable, created, deleted, trimmed_before and limits; a directory damaged, problem and appended:
+the fields "unreadable", "created", "deleted", "trimmed_before" and "limits", and a directory may
+have "damaged", "problem" and "appended":
   {"kept":[{"dir":"aof-data/kept/20260102T030405Z","since":"2026-01-02T03:04:05Z",
    "to":"logs-2","records":2,"bytes":90112,
    "streams":[{"stream":"s","records":2,"first":8,"last":9}]}]}

@@ -98,14 +98,18 @@ func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error
 		return nil
 	}
 	if a.writes = true; a.server == nil && !holdsStore(ctx, a.dir) {
-		return usagef("specify the leader with --server", "%s holds no store, so this machine is not the leader", a.dir)
+		return usagef("specify the leader with --server", "the server in %s is not the leader", a.dir)
 	}
+	var server *remote
 	run := func(store committer, open againOpener) error {
 		for _, k := range all {
 			g := &again{Dir: filepath.Join(a.dir, k.Dir), kept: k, store: store, open: open, note: a.note, equal: equal}
 			if err := g.run(ctx); errors.Is(err, errEqual) {
 				return err
 			} else if err != nil {
+				if server != nil {
+					err = server.explain("", err)
+				}
 				far := fmt.Sprintf("%s of %s appended again", plural(g.Appended, "record"), g.Dir)
 				return &stoppedError{far: far, do: "run the same command again to continue without duplicates", err: err}
 			}
@@ -115,17 +119,16 @@ func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error
 		}
 		return nil
 	}
-	var far *remote
 	here := func(s *aof.Store) error { return run(s, openerOfStore(s)) }
 	_, err := a.withStoreOr(ctx, false, here, func() (err error) {
-		far, err = a.connect(ctx, "", false)
+		server, err = a.connect(ctx, "", false)
 		return err
 	})
-	if far == nil {
+	if server == nil {
 		return err
 	}
-	defer far.close()
-	return run(far.client, openerOfServer(far))
+	defer server.close()
+	return run(server.client, openerOfServer(server))
 }
 
 // holdsStore reports whether a directory has a store. The directory of a follower has none, and must not get one.
@@ -335,7 +338,7 @@ func (t *againTarget) search(ctx context.Context, batch []aof.Entry) (had int, e
 func (g *again) text(w io.Writer) {
 	fmt.Fprintf(w, "%s: %s appended again", g.Dir, plural(g.Appended, "record"))
 	if g.Before > 0 {
-		fmt.Fprintf(w, ", %d before", g.Before)
+		fmt.Fprintf(w, ", %d already appended", g.Before)
 	}
 	if g.Equal > 0 {
 		fmt.Fprintf(w, ", %d skipped as identical", g.Equal)

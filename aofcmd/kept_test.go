@@ -66,7 +66,7 @@ func TestKeptListsPrintsAndAppendsAgain(t *testing.T) {
 	c.fails(exitNotFound, []string{"stream c has no rolled-back records"}, "kept", "print", "c")
 	c.fails(exitUsage, []string{"aof kept append"}, "kept", "delete")
 	c.wantText(c.ok("kept", "append"), "3 records appended again", "rm -r "+quoteName(dir), "metadata changes to repeat")
-	c.wantText(c.ok("kept", "append"), "0 records appended again, 3 before")
+	c.wantText(c.ok("kept", "append"), "0 records appended again, 3 already appended")
 	if got := c.ok("cat", "a") + c.ok("cat", "b"); got != "first\na8\na9\nb1\n" {
 		t.Errorf("the store has %q", got)
 	}
@@ -89,11 +89,12 @@ func TestAFollowerAppendsWhatItKeptAtTheLeader(t *testing.T) {
 	}
 	away := leader.serve().away()
 	again := []string{"kept", "append", "--dir", c.dir, "--server", away.server}
+	(&cli{t: t, server: away.server}).fails(exitUnavailable, []string{"AOF_TOKEN"}, again...)
 	r := away.run(again...)
 	c.wantText(r.stdout+r.stderr, "1 record appended again, 2 left out",
 		"stream a was skipped because it has since been deleted")
 	away.okPipe("first\n", "append", "a")
-	c.wantText(away.ok(again...), "2 records appended again, 1 before")
+	c.wantText(away.ok(again...), "2 records appended again, 1 already appended")
 	if got := away.ok("cat", "a") + away.ok("cat", "b"); got != "first\na8\na9\nb1\n" {
 		t.Errorf("the leader has %q", got)
 	}

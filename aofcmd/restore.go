@@ -165,7 +165,7 @@ type missingObject struct {
 
 func (a *app) restore(ctx context.Context, from string, o *aof.RestoreOptions) error {
 	if err := location.Check(from); err != nil {
-		return usagef("--from must be file:///directory or s3://bucket/prefix", "--from: %v", err)
+		return usagef("--from must be file:///directory or s3://bucket/prefix. "+backupIsStore, "--from: %v", err)
 	}
 	if a.writes = !o.DryRun; a.writes {
 		if err := checkDir(a.dir, true); err != nil {
@@ -319,7 +319,9 @@ func missingText(objects []aof.MissingObject) string {
 }
 
 // wholeName is what to do where nothing is found.
-const wholeName = "--from must include the prefix that the store used"
+const wholeName = "--from must include the prefix that the store used. " + backupIsStore
+
+const backupIsStore = "A backup needs no restore: it is a store, which you can select with --dir"
 
 // restoreFailure gives advice where a restore came to nothing.
 func restoreFailure(err error) error {

@@ -25,8 +25,8 @@ const retentionLong = `Show and set retention limits, and trim the records that 
                  which records that would trim (now or once their file is sealed) or hold
 
 A stream without its own limits uses the settings retention_age, retention_bytes and
-retention_records; none means no limit. A limit is the minimum that is kept, because a stream's
-records are trimmed one sealed file at a time, oldest first. A server and aof append apply
+retention_records; none means no limit. Records can outlive a limit, because a stream is
+trimmed one sealed file at a time, oldest first. A server and aof append apply
 retention while they run. If a server is running, its settings apply, unless you override them
 with flags for plan or run.
 

@@ -18,7 +18,7 @@ func (a *app) rmCommand() *cobra.Command {
 		Use:   "rm STREAM",
 		Short: "Delete a stream with all its records",
 		Long: `Permanently delete a stream and its records. A stream created later with the same name starts at
-sequence number 1. rm waits until the files with no other records are freed, except for the open
+sequence number 1. rm waits until the emptied files are deleted, except for the open
 journal file. On a terminal, it asks for confirmation unless you use --yes.
 
 With --json, id is the stream's ID for aof forget, and freed is the disk space freed in bytes:

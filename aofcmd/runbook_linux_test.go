@@ -169,7 +169,7 @@ func newOnCall(t *testing.T, book map[string]*runbookPart, part *runbookPart) *o
 	t.Helper()
 	o := &onCall{cli: newCLI(t), book: book, part: part, names: []string{"STREAM", "orders", "NAME", "web", "GRANT", "all"}}
 	o.root = filepath.Dir(o.dir)
-	o.dir = o.at("var/lib/orders")
+	o.dir = o.at("var/lib/aof")
 	o.must(os.MkdirAll(o.dir, 0o700))
 	return o
 }

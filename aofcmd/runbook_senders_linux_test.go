@@ -26,7 +26,7 @@ func aSilentSender(o *onCall) {
 	o.begin()
 	o.finds("sender-silent")
 	o.wantText(o.types("aof info"), "till-7")
-	till.centre, till.token = o.service, o.at("var/lib/orders/first.token")
+	till.centre, till.token = o.service, o.at("var/lib/aof/first.token")
 	till.sell("sales", "b\n")
 	till.ok(till.sending("--once")...)
 	o.over("1\n")

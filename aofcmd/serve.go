@@ -86,7 +86,7 @@ func (a *app) serve(ctx context.Context) error {
 			"TLS needs a certificate and its key, and one of them is missing")
 	}
 	if o.UploadEvery > 0 && o.UploadEvery != aof.Forever && (e.Given.Bucket == "" || e.Given.HotOnly) {
-		return usagef("set the bucket with --cold URL or AOF_COLD, and turn off hot_only",
+		return usagef("set the bucket with --cold URL or AOF_COLD (hot_only must be off)",
 			"upload_every is %s, but there is no bucket to upload to", o.UploadEvery)
 	}
 	if err := checkPair(e); err != nil {

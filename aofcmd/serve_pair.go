@@ -30,7 +30,7 @@ func checkPair(e *settings.Effective) error {
 		return nil
 	}
 	if e.Given.Bucket == "" || e.Given.HotOnly {
-		return usagef("set the bucket with --cold URL or AOF_COLD, and turn off hot_only",
+		return usagef("set the bucket with --cold URL or AOF_COLD (hot_only must be off)",
 			"lease is %s, but there is no bucket to store it in", o.Lease)
 	}
 	if u, err := url.Parse(o.Address); o.Address != "" && (err != nil || u.Host == "" || u.User != nil ||

@@ -22,7 +22,7 @@ func (a *app) trimCommand() *cobra.Command {
 sequence number, the stream becomes empty and its numbering continues. --older-than removes exactly
 the records accepted before TIME, whereas aof retention may keep records for longer than its limit.
 
-trim waits until the files with no other records are freed, except for the open journal file. On a
+trim waits until the emptied files are deleted, except for the open journal file. On a
 terminal, it asks for confirmation unless you use --yes.
 
 With --json, first is the oldest remaining record (or next), and freed is the disk space in bytes:

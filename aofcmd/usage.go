@@ -25,6 +25,9 @@ func checkVerb(root *cobra.Command, args []string) error {
 		return nil
 	}
 	word := firstWord(rest)
+	if meant, ok := commandGuesses[word]; ok {
+		return usagef("did you mean `aof "+meant+"`?", "unknown command %q", word)
+	}
 	var verbs []string
 	for _, c := range root.Commands() {
 		if !c.Hidden {
@@ -32,6 +35,12 @@ func checkVerb(root *cobra.Command, args []string) error {
 		}
 	}
 	return usagef(human.Suggest("`aof %s`", word, verbs, "`aof --help` lists the commands"), "unknown command %q", word)
+}
+
+// commandGuesses maps the names that other tools use to the commands of aof.
+var commandGuesses = map[string]string{
+	"tail": "cat -f", "grep": "cat --find", "search": "cat --find", "import": "append", "list": "ls", "delete": "rm",
+	"erase": "forget", "failover": "promote",
 }
 
 // firstWord is the first argument that is neither a flag nor the value of one of the root.

@@ -152,6 +152,7 @@ func TestWrongUsageExitsWithTwoAndSaysWhatToDo(t *testing.T) {
 	}{
 		{nil, []string{"no command was given", "aof --help"}},
 		{[]string{"apend", "x"}, []string{`unknown command "apend"`, "did you mean `aof append`?"}},
+		{[]string{"tail", "x"}, []string{`unknown command "tail"`, "did you mean `aof cat -f`?"}},
 		{[]string{"frobnicate"}, []string{`unknown command "frobnicate"`, "aof --help"}},
 		{[]string{"--dir", "d", "lss"}, []string{`unknown command "lss"`, "aof ls"}},
 		{[]string{"frobnicate", "--zap"}, []string{`unknown command "frobnicate"`}},

@@ -55,7 +55,7 @@ type Error struct {
 // Error implements error.
 func (e *Error) Error() string {
 	if e.Limit > 0 {
-		return fmt.Sprintf("%s more do not fit into the budget of %s, of which %s are used and %s are reserved",
+		return fmt.Sprintf("another %s would exceed the budget of %s, of which %s are used and %s are reserved",
 			human.FineSize(e.Need), human.FineSize(e.Limit), human.FineSize(e.Used), human.FineSize(e.Spare))
 	}
 	if e.Need == 0 {

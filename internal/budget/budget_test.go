@@ -288,7 +288,7 @@ func TestAnOpenFileTakesRoomWithoutAName(t *testing.T) {
 // Without a limit the disk is left a reserve.
 func TestARefusalIsWrittenForPeople(t *testing.T) {
 	for want, e := range map[string]budget.Error{
-		"64.0 MiB more do not fit into the budget of 20.0 GiB, of which 1023.5 MiB are used and 27.5 KiB are reserved": {
+		"another 64.0 MiB would exceed the budget of 20.0 GiB, of which 1023.5 MiB are used and 27.5 KiB are reserved": {
 			Need: 64 << 20, Limit: 20 << 30, Used: 1023<<20 + 512<<10, Spare: 27<<10 + 512,
 		},
 		"1.6 MiB are free on the disk, and 1.8 MiB are needed: 1.0 MiB for a new file, and 819.2 KiB that have to stay free beside it": {Need: 1 << 20, Reserve: 838860, Free: 1716224},

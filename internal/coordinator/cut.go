@@ -92,7 +92,8 @@ func (ct *cutter) cut(file uint64) error {
 		}
 	}
 	ct.event(Event{Action: Action{Kind: Cut, File: file, Pack: pack}, Detail: fmt.Sprintf(
-		"%d bytes of %d streams of file %d became %d in pack %d", k.off, len(k.segments), file, w.Size, pack)})
+		"journal file %d was compressed into pack %d, from %d to %d bytes (streams: %d)",
+		file, pack, k.off, w.Size, len(k.segments))})
 	return nil
 }
 

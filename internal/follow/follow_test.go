@@ -130,7 +130,7 @@ func TestAFullStoreIsToldWhileAFileIsFollowed(t *testing.T) {
 		}
 		s.report.since = s.report.since.Add(-shortWhile)
 	}
-	c.wantText(c.said.String(), "do not fit into the budget")
+	c.wantText(c.said.String(), "would exceed the budget")
 }
 
 // A log that is not there yet keeps no lines.

@@ -75,7 +75,7 @@ var All = []*Setting{
 	},
 	{
 		Key: "cold", field: "Cold",
-		Help:  "bucket to upload to: file:///directory, s3://bucket/prefix or none",
+		Help:  "the store's bucket: file:///directory, s3://bucket/prefix or none",
 		value: urlOf(func(o *Values) *string { return &o.Bucket }),
 	},
 	{

@@ -91,7 +91,7 @@ type tierChurn struct {
 
 // event fails the test when the disk ran full; that a budget refuses is what it is for.
 func (c *tierChurn) event(e aof.Event) {
-	if e.Err != nil && (errors.Is(e.Err, unix.ENOSPC) || !strings.Contains(e.Err.Error(), "do not fit into the budget")) {
+	if e.Err != nil && (errors.Is(e.Err, unix.ENOSPC) || !strings.Contains(e.Err.Error(), "would exceed the budget")) {
 		c.t.Errorf("%s: %v", e.Kind, e.Err)
 	}
 }

@@ -139,7 +139,10 @@ export function storeActions(app) {
     {
       name: 'Back up', needs: null, about: 'Run this command to back up the store while it is in use.',
       fields: [{name: 'dir', label: 'Directory', hint: 'a new directory, preferably on another disk'}],
-      plan: async () => `${size(store().hot_room.needed + store().warm_room.used)} would be copied.`, command: ({dir}) => command('backup', [], dir || 'DIR'),
+      plan: async () => store().pair?.role === 'follows' ? 'A follower has no records on its disk: run this on the leader.'
+        : `${size(store().hot_room.needed + store().warm_room.used)} would be copied`
+          + (store().bucket ? ', as well as the packs that are only in the bucket.' : '.'),
+      command: ({dir}) => command('backup', store().bucket ? ['--all'] : [], dir || 'DIR'),
     },
   ], (right) => app.may(right), () => app.act(() => app.lookAtStore()));
 }

@@ -169,7 +169,7 @@ export class Now {
       const free = s.disk_free ?? 0; // it is left out where nothing is free
       const lacks = s.disk_lacks ? `, but appends need ${size(free + s.disk_lacks)}` : '';
       bar('Disk', s.disk_bytes - free, s.disk_lacks ? s.disk_bytes : s.disk_bytes - free, s.disk_bytes,
-        `${size(free)} free${lacks}. This store uses ${size(own)}${s.hot_room.limit ? '' : ' and has no budget'}.`);
+        `${size(free)} free${lacks}. This store uses ${size(own)}${s.hot_room.limit ? '' : ' and has no size limit'}.`);
     }
     const full = s.full_in_seconds;
     const isTight = s.findings.some((f) => ['disk', 'fills-up'].includes(f.kind));
@@ -190,7 +190,8 @@ export class Now {
     this.lease.hidden = !s.pair;
     const role = { leads: 'the leader', lapsed: 'the leader, whose lease has expired' }[s.pair?.role] ?? 'a follower';
     say(this.lease, s.pair ? `This is ${visible(s.pair.name)}, ${role}. ${sentence(s.pair.warns)}` : '');
-    const copies = s.pair?.role === 'follows' ? ['No records would be lost: this follower replicates from the bucket.']
+    const lost = s.findings.some((f) => f.kind === 'kept') ? 'Only the rolled-back records' : 'No records';
+    const copies = s.pair?.role === 'follows' ? [`${lost} would be lost: this follower replicates from the bucket.`]
       : !s.bucket ? [`This store has no bucket, so all ${s.sends ? 'unsent ' : ''}records are only on this disk. `,
         el('strong', null, 'Make backups'), ': ', el('code', null, 'aof backup DIR')]
       : alone ? [el('strong', null, many(alone, 'record')), ` (${size(s.only_here_bytes)}) would be lost with this disk.`]
@@ -208,13 +209,14 @@ function wellText(s, hour) {
   const took = hour.newestWith('append_p50_seconds'), last = hour.newestWith('records');
   const came = s.per_second?.records || last && now() - last.id / 1000 < 20_000 ? 'records are arriving'
     : last ? `the last record arrived ${lasting((now() - last.id / 1000) / 1000)} ago`
-      : 'no appends were recorded in the last hour';
+      : now() - Date.parse(s.started) < 3_600_000 ? 'no appends since the server started'
+        : 'no appends in the last hour';
   if (s.pair?.role === 'follows') return `${many(s.streams, 'stream')}. This machine serves readers; appends go to ${visible(s.pair.leader ?? 'the leader')}.`;
   const parts = [s.streams ? `${many(s.streams, 'stream')}; ${came}` : 'The store is ready, and has no streams yet'];
   if (took) parts.push(`p50 append latency is ${lasting(took.append_p50_seconds)}`);
   const at = (time) => moment(Date.parse(time)).slice(0, -3);
   return `${parts.join('; ')}. ` + (s.verified ? `All data on the disk was verified as intact at ${at(s.verified)}.`
-    : `No damage has been detected since ${at(s.watched)}. Use Verify to check all data.`);
+    : `No damage has been detected since ${at(s.watched)}. To check all data, run aof verify.`);
 }
 
 // The steps of the runbook, fetched when they are opened.
