@@ -84,7 +84,7 @@ func (s *Server) hear(ctx context.Context, from *Caller, g *Greeting) {
 		r.Heard = r.seen.UTC()
 		room, done := from.Room(ctx)
 		defer done()
-		_, _ = s.write(room, s.store, []*item{{Sender: r}}, nil, nil) // a failure only leaves the older time
+		_, _ = s.write(room, []*item{{Sender: r}}, nil, nil) // a failure only leaves the older time
 	}
 }
 
@@ -122,7 +122,7 @@ func (t *Table) Senders(ctx context.Context) ([]Sender, error) { return t.sender
 
 // senders is Senders with only the gaps and partings since a time.
 func (t *Table) senders(ctx context.Context, since time.Time) (all []Sender, err error) {
-	err = t.with(ctx, func() error {
+	err = t.log.With(ctx, func() error {
 		index := map[ID]int{}
 		for key, r := range t.rows {
 			index[key] = len(all)

@@ -48,9 +48,9 @@ const (
 
 // standing returns the part of an answer that is about no stream. The caller has the turn.
 func (s *Server) standing() *Standing {
-	o := s.store.Options()
+	o, pos := s.store.Options(), s.log.Position()
 	return &Standing{
-		Store: ID(s.store.End().Store), Life: s.life, Version: s.at.Seq, Safe: s.safe,
+		Store: ID(s.store.End().Store), Life: pos.Instance, Version: aof.Seq(pos.At.Seq), Safe: aof.Seq(pos.Safe),
 		MaxRecord: o.MaxRecord, MaxBatch: o.MaxBatch,
 	}
 }
@@ -60,7 +60,7 @@ func (s *Server) Ask(ctx context.Context, from *Caller, q *Question) (a *Standin
 	if err := q.check(); err != nil {
 		return nil, err
 	}
-	err = s.with(ctx, func() error {
+	err = s.log.With(ctx, func() error {
 		s.hear(ctx, from, &q.Greeting)
 		a = s.standing()
 		for i, spans := 0, 0; i < min(len(q.Streams), mostAnswered) && spans < mostSpans; i++ {
@@ -195,7 +195,7 @@ type Taken struct {
 
 // Settle returns the answer once the load is durable.
 func (t *Taken) Settle(ctx context.Context) (*Standing, error) {
-	t.server.tidy(ctx, t.from)
+	t.server.log.Snapshot(ctx, t.server.slack, t.from.Room, t.server.rewrite)
 	return t.answer, t.server.settle(ctx, t.Stream, t.answer)
 }
 
@@ -216,7 +216,7 @@ func (s *Server) Take(ctx context.Context, from *Caller, l *Load, records []aof.
 	// Missing streams are created between two attempts: the table needs their ids, and must not wait for the disk.
 	for attempt := 0; took == nil; attempt++ {
 		var missing, branches []string
-		err := s.with(ctx, func() (err error) {
+		err := s.log.With(ctx, func() (err error) {
 			took, missing, branches, err = s.take(ctx, from, l, records)
 			return err
 		})
@@ -238,7 +238,7 @@ func (s *Server) Take(ctx context.Context, from *Caller, l *Load, records []aof.
 func (s *Server) take(
 	ctx context.Context, from *Caller, l *Load, records []aof.Entry,
 ) (_ *Taken, missing, branches []string, _ error) {
-	if l.Life != s.life {
+	if l.Life != s.log.Position().Instance {
 		return nil, nil, nil, behindf("the server has restarted since the sender fetched its cursors")
 	}
 	now, r := s.now().UTC(), rowOf(from, &l.Greeting)
@@ -271,8 +271,8 @@ func (s *Server) take(
 		b.Via = b.Via[:min(len(b.Via), MostVia+1)]
 		items = appendItems(items, key, []*history{b}, lives)
 	}
-	own := s.ready(ctx)
-	if own == nil || own.Begin().Stream != s.at.Stream { // another load may have created it since the table caught up
+	own, at := s.ready(ctx), s.log.Position().At
+	if own == nil || own.Begin().Stream != at.Stream { // another load may have created it since the table caught up
 		missing = append(missing, Stream)
 	}
 	if len(missing) > 0 {
@@ -281,7 +281,7 @@ func (s *Server) take(
 	r.count(s.rows[r.key()], records, now)
 	room, done := from.Room(ctx)
 	defer done()
-	parts, err := s.write(room, s.store, append(items, &item{Sender: r}), l.parts(names, records), l.Groups)
+	parts, err := s.write(room, append(items, &item{Sender: r}), l.parts(names, records), l.Groups)
 	if err != nil {
 		return nil, nil, nil, err
 	}

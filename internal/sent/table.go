@@ -3,21 +3,15 @@ package sent
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/aof2/aof"
-	"github.com/aof2/aof/internal/ctxerr"
+	"github.com/aof2/aof/internal/statelog"
 )
 
 // Stream is the stream in which a server keeps its Table.
@@ -65,101 +59,63 @@ func keyOf(stream ID, name string) string {
 // Table is how far a store has the streams of its senders. It follows Stream, and reads it when it is first used. Any
 // number of goroutines may use it.
 type Table struct {
-	src  Source
-	turn chan struct{} // full while a call uses the fields below
+	src Source
+	log *statelog.Table[*item] // its lock guards the fields below
 
-	life    string
-	at      aof.Cursor // the last record of Stream that the table has
-	safe    aof.Seq    // a record of Stream that the bucket is known to have
 	entries map[string]*entry
 	rows    map[ID]*row
 	via     map[uint32][]ID // by the id of a stream: the stores that its records came through
 	inVia   map[hop]bool    // the elements of via, so that adding one takes constant time
-	tidying tidying
 }
 
 // NewTable returns the table of a store.
 func NewTable(src Source) *Table {
-	t := &Table{src: src, turn: make(chan struct{}, 1)}
-	t.reset(0)
+	t := &Table{src: src}
+	t.log = statelog.New(statelog.Config[*item]{
+		Open: t.open, Diverged: aof.ErrDiverged, Reset: t.reset, Apply: t.apply, Size: t.size, Parts: t.parts,
+	})
 	return t
 }
 
-// reset empties the table, for the Stream with that number.
-func (t *Table) reset(stream ID) {
-	if t.at.Seq != 0 || t.life == "" {
-		t.life = rand.Text()
-	}
-	t.at, t.safe, t.tidying = Mark{}.In(stream), 0, tidying{}
-	t.entries, t.rows, t.via = map[string]*entry{}, map[ID]*row{}, map[uint32][]ID{}
-	t.inVia = map[hop]bool{}
+func (t *Table) reset() {
+	t.entries, t.rows, t.via, t.inVia = map[string]*entry{}, map[ID]*row{}, map[uint32][]ID{}, map[hop]bool{}
 }
 
-// with calls do while no other call uses the table, and the table has all durable records of Stream.
-func (t *Table) with(ctx context.Context, do func() error) error {
-	select {
-	case t.turn <- struct{}{}:
-		defer func() { <-t.turn }()
-	case <-ctx.Done():
-		return ctxerr.Error(ctx)
+// size returns about how many items the table has.
+func (t *Table) size() int {
+	n := len(t.rows)
+	for _, e := range t.entries {
+		n += len(e.branches) + len(e.lives)/livesPerItem
 	}
-	err := t.catchUp(ctx)
-	if errors.Is(err, aof.ErrDiverged) { // a follower has got another history
-		t.reset(0)
-		err = t.catchUp(ctx)
-	}
-	if errors.Is(err, aof.ErrCorrupt) {
-		return fmt.Errorf("the senders' cursors cannot be read: %w. Run `aof repair`, "+
-			"or trim that stream past the damage with `aof trim --force`, which may cause duplicate records", err)
-	}
-	if err != nil {
-		return err
-	}
-	return do()
+	return n
 }
 
-// catchUp reads the records that the table lacks.
-func (t *Table) catchUp(ctx context.Context) error {
-	h, err := Open(ctx, t.src, Stream)
-	if err != nil && !errors.Is(err, aof.ErrNotFound) {
-		return err
-	}
-	if uint64(h.ID) != t.at.Stream {
-		t.reset(h.ID)
-	}
-	if err != nil || t.at.Seq >= h.Bounds.Durable && t.at.Seq < h.Bounds.Next {
-		return nil
-	}
-	r, err := h.Reader(aof.ReaderOptions{FromCursor: t.at, ToNewest: true})
-	if errors.Is(err, aof.ErrTrimmed) { // the remaining records repeat all facts
-		r, err = h.Reader(aof.ReaderOptions{ToNewest: true})
-	}
-	if err != nil {
-		return err
-	}
-	defer func() { _ = r.Close() }() // which never fails
-	for {
-		rec, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			t.at = r.Cursor()
-			return nil
+// entriesPerPart is how many entries a snapshot writes while loads wait.
+const entriesPerPart = 256
+
+// parts divides a snapshot: the rows come first, and then the entries.
+func (t *Table) parts() []func() []*item {
+	parts := []func() []*item{func() (items []*item) {
+		for _, r := range t.rows {
+			items = append(items, &item{Sender: r})
 		}
-		if err != nil {
-			return err
-		}
-		if rec.Type == itemType {
-			var it item
-			if err := json.Unmarshal(rec.Data, &it); err != nil {
-				return &aof.CorruptError{Stream: Stream, First: rec.Seq, Last: rec.Seq, Problem: err.Error()}
+		return items
+	}}
+	for keys := range slices.Chunk(slices.Collect(maps.Keys(t.entries)), entriesPerPart) {
+		parts = append(parts, func() (items []*item) {
+			for _, key := range keys {
+				if e := t.entries[key]; e != nil {
+					items = appendItems(items, key, e.branches, e.newestLives())
+				}
 			}
-			t.apply(&it, rec.Seq)
-		}
-		t.at = r.Cursor()
+			return items
+		})
 	}
+	return parts
 }
 
 // apply adds an item to the table, which keeps the item's memory.
-func (t *Table) apply(it *item, version aof.Seq) {
+func (t *Table) apply(it *item, version uint64) {
 	if r := it.Sender; r != nil {
 		if known := t.rows[r.key()]; known != nil {
 			r.seen = known.seen
@@ -174,7 +130,7 @@ func (t *Table) apply(it *item, version aof.Seq) {
 		e = &entry{lives: map[uint32]Span{}}
 		t.entries[it.Key] = e
 	}
-	e.version = version
+	e.version = aof.Seq(version)
 	for _, s := range it.Lives {
 		e.lives[s.Last.Life] = s
 	}
@@ -242,44 +198,10 @@ func appendItems(items []*item, key string, branches []*history, lives []Span) [
 	return items
 }
 
-// write accepts one commit with the items and the parts, and adds the items to the table. The items come first, so that
-// a reader of all streams sees the commit's last record. ErrMismatch: Stream has a record that the table lacks.
-func (t *Table) write(
-	ctx context.Context, store *aof.Store, items []*item, parts []aof.Part, groups []int,
-) ([]aof.PartReceipt, error) {
-	own := aof.Part{Stream: Stream, Records: make([]aof.Entry, len(items))}
-	for i, it := range items {
-		data, err := json.Marshal(it)
-		if err != nil {
-			return nil, err
-		}
-		own.Records[i] = aof.Entry{Type: itemType, Data: data}
-	}
-	records := len(items)
-	for _, p := range parts {
-		records += len(p.Records)
-	}
-	own.Records[0].Headers = []aof.Header{{Name: "records", Value: strconv.Itoa(records)}} // a takeover's copy reads it
-	done, err := store.Commit(ctx, &aof.Commit{
-		If:     []aof.Condition{{Stream: Stream, After: t.at}},
-		Append: append([]aof.Part{own}, parts...),
-		Ack:    aof.AckAccepted,
-		Groups: append(slices.Repeat([]int{1}, len(items)), groups...), // readers see the commits of the sender
-	})
-	if err != nil {
-		return nil, err
-	}
-	for _, it := range items {
-		t.apply(it, done.Parts[0].Last)
-	}
-	t.at = done.Parts[0].Cursor
-	return done.Parts[1:], nil
-}
-
 // Via calls each with the stores that the records of a stream came through, for each of some StreamInfo.IDs. The
 // answer covers all records that were durable before the call. The stores are valid until each returns.
 func (t *Table) Via(ctx context.Context, streams []uint32, each func(i int, stores []ID)) error {
-	return t.with(ctx, func() error {
+	return t.log.With(ctx, func() error {
 		for i, id := range streams {
 			each(i, t.via[id])
 		}

@@ -42,7 +42,7 @@ func (f *feed) send(stream ID, life uint32) *Standing {
 	after := f.last[stream]
 	next := Mark{Life: life, Seq: after.Seq + 1}
 	piece := Piece{Stream: stream, Name: "s" + stream.String(), After: after, Spans: []Span{{next.Seq, next}}}
-	l := &Load{Greeting: Greeting{Life: f.life}, Streams: []Piece{piece}, Parts: []int{0, 1}}
+	l := &Load{Greeting: Greeting{Life: f.log.Position().Instance}, Streams: []Piece{piece}, Parts: []int{0, 1}}
 	took, err := f.Take(f.t.Context(), anybody, l, []aof.Entry{{}})
 	check(f.t, err)
 	a, err := took.Settle(f.t.Context())
@@ -115,7 +115,7 @@ func TestAnEntryKeepsItsNewestLives(t *testing.T) {
 	table := NewTable(nil)
 	for n := range uint32(3 * mostLives / 2) {
 		seq := aof.Seq(n + 1)
-		table.apply(&item{Key: "k", Lives: []Span{{seq, Mark{Life: ^n, Seq: seq}}}}, seq)
+		table.apply(&item{Key: "k", Lives: []Span{{seq, Mark{Life: ^n, Seq: seq}}}}, uint64(seq))
 	}
 	lives := table.entries["k"].newestLives()
 	if len(lives) > mostLives+mostLives/10 || lives[mostLives-1].First != mostLives/2+1 {

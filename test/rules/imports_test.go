@@ -59,9 +59,11 @@ var importTable = map[string]row{
 	"aofprom":           {code: []string{".", "aofhttp", "internal/wire", "github.com/prometheus/client_golang/"}, tests: []string{"aoftest", "internal/metric", "object/objecttest", "github.com/prometheus/client_model/go"}},
 	"internal/logfile":  {code: []string{"github.com/klauspost/compress/zstd"}},
 	"internal/sent": {
-		code:  []string{".", "internal/ctxerr", "internal/fsys"},
+		code:  []string{".", "internal/fsys", "internal/statelog"},
 		tests: []string{"aoftest", "object/objecttest"},
 	},
+	"internal/statelog": {code: []string{"internal/ctxerr"}},
+
 	"internal/wire": {code: []string{".", "internal/human"}},
 	"aoftest":       {code: []string{".", "internal/notes", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
 	"": {
