@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/access"
 	"github.com/aof2/aof/internal/logfile"
 	"github.com/aof2/aof/internal/wire"
 )
@@ -45,7 +46,7 @@ func (c *call) append() error {
 	if ask.ack != aof.AckBucket {
 		return c.appended(done.status, &done.Appended)
 	}
-	c.h.memory.release(c)
+	c.Release()
 	bucket, status := awaitBucket(c, done.st, done.First, done.Last, ask.wait)
 	done.Seconds = time.Since(c.began).Seconds()
 	return c.answer(cmp.Or(status, done.status), &appended{done.Appended, bucket})
@@ -124,7 +125,7 @@ func (c *call) beginWith(batch *aof.Batch) (*aof.Stream, aof.Seq, error) {
 	if err := c.may(Create, c.name); err != nil { // the body may have taken long
 		return nil, 0, err
 	}
-	ctx, done := context.WithTimeoutCause(c.ctx(), roomWait, errNoRoom)
+	ctx, done := limitRoom(c.ctx())
 	defer done()
 	st, err := c.h.store.BeginStream(ctx, c.name, nil, batch)
 	if !errors.Is(err, aof.ErrExists) {
@@ -137,13 +138,38 @@ func (c *call) beginWith(batch *aof.Batch) (*aof.Stream, aof.Seq, error) {
 	return st, first, err
 }
 
+// acceptInTurn is accept for a batch that came as a body of so many bytes. It keeps the caller's backlog short.
+func acceptInTurn(c *call, st *aof.Stream, batch *aof.Batch, bytes int) (aof.Seq, error) {
+	b, err := enterBacklog(c, bytes+leastRecord*len(batch.Records))
+	if err != nil {
+		return 0, err
+	}
+	defer b.Leave()
+	first, err := c.accept(st, batch)
+	if err == nil {
+		b.Accepted(st, first+aof.Seq(len(batch.Records))-1)
+	}
+	return first, err
+}
+
+// enterBacklog returns when a request may hand so many bytes to the store: see access.Ticket.EnterBacklog.
+func enterBacklog(c *call, bytes int) (*access.Backlog, error) {
+	b, err := c.EnterBacklog(c.ctx(), c.began, bytes, limitRoom)
+	return b, c.full(err)
+}
+
+// limitRoom returns the context with which a change waits for space.
+func limitRoom(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, roomWait, errNoRoom)
+}
+
 // accept waits for room, for a while. That a store is full was found out some time ago: there may be room again.
 func (c *call) accept(st *aof.Stream, batch *aof.Batch) (aof.Seq, error) {
 	first, err := st.TryAppendBatch(batch)
 	if !errors.Is(err, aof.ErrWouldBlock) && !errors.Is(err, aof.ErrFull) {
 		return first, err
 	}
-	ctx, done := context.WithTimeoutCause(c.ctx(), roomWait, errNoRoom)
+	ctx, done := limitRoom(c.ctx())
 	defer done()
 	first, err = st.AppendBatch(ctx, batch)
 	return first, c.full(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aoftest"
+	"github.com/aof2/aof/internal/access"
 )
 
 func TestABusyCallerFillsTheJournalOnlyWhileItIsAlone(t *testing.T) {
@@ -43,28 +44,27 @@ func fillsTheJournal(t *testing.T, path, form string) {
 		}
 		st, err := store.OpenStream(t.Context(), "s", nil)
 		if err == nil { // the store begins with a small file
-			_, err = st.Append(t.Context(), make([]byte, backlogBytes))
+			_, err = st.Append(t.Context(), make([]byte, access.BacklogBytes))
 		}
-		others := &call{caller: Caller{Name: "x"}}
-		if err != nil || h.memory.enter(others, fewRequests, false) != nil {
+		if err != nil {
 			t.Fatal(err)
 		}
-		defer h.memory.leave(others, fewRequests)
+		defer entered(t, h.memory, access.FewRequests).Leave()
 		synctest.Wait()
 		hold := disk.HoldSyncs()
 		defer hold.Release()
-		appends("alone", "x", backlogBytes, 202)
-		appends("still alone", "x", largeAppend, 202)
+		appends("alone", "x", access.BacklogBytes, 202)
+		appends("still alone", "x", access.LargeAppend, 202)
 		appends("another caller", "y", 1, 202)
-		appends("the backlog begins", "x", backlogBytes, 202)
-		appends("the backlog is long", "x", largeAppend, 503)
+		appends("the backlog begins", "x", access.BacklogBytes, 202)
+		appends("the backlog is long", "x", access.LargeAppend, 503)
 		appends("a small append", "x", 100, 202)
-		<-time.After(companyTime)
-		appends("alone again", "x", largeAppend, 202)
-		appends("another caller again", "y", largeAppend, 202)
-		appends("the backlog is still long", "x", largeAppend, 503)
+		<-time.After(access.CompanyTime)
+		appends("alone again", "x", access.LargeAppend, 202)
+		appends("another caller again", "y", access.LargeAppend, 202)
+		appends("the backlog is still long", "x", access.LargeAppend, 503)
 		time.AfterFunc(roomWait/2, hold.Release)
-		appends("the disk catches up", "x", largeAppend, 202)
+		appends("the disk catches up", "x", access.LargeAppend, 202)
 		if next := st.Bounds().Next; next != 10 {
 			t.Errorf("the next record is %d", next)
 		}

@@ -24,7 +24,7 @@ func (c *call) body() (*buffer, error) {
 	if c.r.ContentLength > limit {
 		return nil, c.tooLong()
 	}
-	b := &buffer{in: &c.bodies}
+	b := &buffer{in: &c.Bodies}
 	c.awaitMemory(b)
 	from, done, err := c.decoded()
 	if err != nil {
@@ -46,13 +46,13 @@ func (c *call) body() (*buffer, error) {
 // takes the first MiB of its body at once, or all requests behind it would see the same memory as free.
 func (c *call) awaitMemory(b *buffer) {
 	length := c.r.ContentLength
-	if taken, _ := c.bodies.state(); length <= 0 || taken > 0 || c.bodies.hasRoomForBody(length) {
+	if taken, _ := c.Bodies.State(); length <= 0 || taken > 0 || c.Bodies.HasRoomForBody(length) {
 		return
 	}
 	ctx, done := context.WithTimeout(c.ctx(), roomWait)
 	defer done()
-	_ = c.bodies.waitUntil(ctx, func() bool { // after the time, the body is refused if it does not fit
-		return c.bodies.hasRoomForBody(length) && b.grow(int(min(length+1, 1<<20))) == nil
+	_ = c.Bodies.WaitUntil(ctx, func() bool { // after the time, the body is refused if it does not fit
+		return c.Bodies.HasRoomForBody(length) && b.grow(int(min(length+1, 1<<20))) == nil
 	})
 }
 
@@ -115,7 +115,7 @@ func (c *call) decoded() (from io.Reader, done func(), err error) {
 	case "", "identity":
 		return c.r.Body, nothing, nil
 	case "gzip", "x-gzip":
-		if err := c.bodies.Hold(gzipReader); err != nil {
+		if err := c.Bodies.Hold(gzipReader); err != nil {
 			return nil, nil, err
 		}
 		c.readBy(time.Now().Add(quiet)) // its header is read here
@@ -125,14 +125,14 @@ func (c *call) decoded() (from io.Reader, done func(), err error) {
 		}
 		return z, nothing, nil
 	case "zstd":
-		if err := c.bodies.Hold(zstdWindow); err != nil {
+		if err := c.Bodies.Hold(zstdWindow); err != nil {
 			return nil, nil, err
 		}
 		z, err := zstd.NewReader(c.r.Body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(zstdWindow))
 		if err != nil {
 			return nil, nil, c.cutOff(err)
 		}
-		return z, func() { z.Close(); c.bodies.give(zstdWindow) }, nil
+		return z, func() { z.Close(); c.Bodies.Give(zstdWindow) }, nil
 	default:
 		c.w.Header().Set("Accept-Encoding", "gzip, zstd")
 		return nil, nil, problem("media-type", "unsupported Content-Encoding %.40q: use gzip, zstd or no compression", coding)

@@ -3,6 +3,8 @@ package aofhttp
 import (
 	"math/bits"
 	"sync"
+
+	"github.com/aof2/aof/internal/access"
 )
 
 // buffers are kept for the next request, by their size: that doubles from leastBuffer to 8 MiB.
@@ -13,7 +15,7 @@ const leastBuffer = 4 << 10
 // buffer is memory that counts in a holding. The zero size holds nothing.
 type buffer struct {
 	data []byte
-	in   *holding
+	in   *access.Holding
 }
 
 // sizeClass is the index in buffers of the smallest ones with so many bytes.

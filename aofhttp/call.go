@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/access"
 	"github.com/aof2/aof/internal/memory"
 	"github.com/aof2/aof/internal/wire"
 )
@@ -30,8 +31,8 @@ type call struct {
 	endless bool  // it lasts as long as the client wants, or as what was asked for takes
 	failed  error // what the last line of an answer says that had begun well
 
-	bodies, answers holding // given back when the request ends
-	pacer           pacer
+	access.Ticket // its memory is given back when the request ends
+	pacer         pacer
 }
 
 // prepare finds out what is asked for, by whom, and whether that one may.
@@ -101,7 +102,7 @@ func (caller *Caller) may(right Right, stream string) error {
 func (c *call) stream() (*aof.Stream, error) { return c.h.store.Stream(c.counted(), c.name) }
 
 // counted is the context to open streams and readers with: large records that these read count as the answer.
-func (c *call) counted() context.Context { return memory.WithAccount(c.ctx(), &c.answers) }
+func (c *call) counted() context.Context { return memory.WithAccount(c.ctx(), &c.Answers) }
 
 // label names the route in logs and metrics.
 func (c *call) label() string {
@@ -143,7 +144,7 @@ func (c *call) answer(status int, v any) error {
 	}
 	if status == http.StatusOK {
 		if len(b) > chunkBytes { // which the report of a change never is
-			if err := c.answers.Hold(int64(len(b))); err != nil {
+			if err := c.Answers.Hold(int64(len(b))); err != nil {
 				return err
 			}
 		}

@@ -200,7 +200,7 @@ func (c *call) askCommand(in *bufio.Reader) (ask commandAsk, err error) {
 	const short, words = 4 << 10, 16
 	if head, err := in.Peek(frameHead); err == nil {
 		if length := int64(binary.BigEndian.Uint32(head[1:])); length > short && length <= askMost {
-			if err := c.bodies.Hold(words * length); err != nil {
+			if err := c.Bodies.Hold(words * length); err != nil {
 				return ask, err
 			}
 		}
@@ -217,16 +217,16 @@ const viewBytes = 8 << 20
 
 // runCounted runs the command of a caller, and counts its memory.
 func (c *call) runCounted(ctx context.Context, cmd *Command) (code int) {
-	defer c.h.memory.release(c) // before whoever asked knows of the end, and asks for more
+	defer c.Release() // before whoever asked knows of the end, and asks for more
 	c.pacer.pace(cmd)
-	cmd.Hold = func(bytes int64) error { return c.bodies.await(ctx, bytes) }
+	cmd.Hold = func(bytes int64) error { return c.Bodies.Await(ctx, bytes) }
 	if len(cmd.Args) == 0 || cmd.Args[0] != "append" && cmd.Args[0] != "cat" {
-		if err := c.answers.await(ctx, min(viewBytes, c.h.memory.whole/8)); err != nil {
+		if err := c.Answers.Await(ctx, min(viewBytes, c.h.memory.Whole/8)); err != nil {
 			fmt.Fprintf(cmd.Err, "aof: the command ended while still queued, and nothing was changed: %v\n", context.Cause(ctx))
 			return exitUnavailable
 		}
 	}
-	return c.h.o.Command(memory.WithAccount(ctx, &c.answers), cmd)
+	return c.h.o.Command(memory.WithAccount(ctx, &c.Answers), cmd)
 }
 
 // exitUnavailable is the exit code of the command aof that says so.

@@ -2,7 +2,6 @@ package aofhttp
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -33,7 +32,7 @@ func serveCommit(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.h.memory.release(c)
+	c.Release()
 	tellOrigin(c, ack)
 	answer, status := committed{Committed: done}, http.StatusCreated
 	switch ack {
@@ -87,11 +86,11 @@ func readCommit(c *call) (*aof.Commit, error) {
 		return nil, err
 	}
 	defer body.keep()
-	commit, err := wire.ParseCommit(body.data, int(c.h.store.Options().MaxBatch/leastRecord), c.bodies.Hold)
+	commit, err := wire.ParseCommit(body.data, int(c.h.store.Options().MaxBatch/leastRecord), c.Bodies.Hold)
 	var bad *wire.CommitError
 	switch {
 	case err == nil:
-		return commit, c.bodies.Hold(storeTakes(commit))
+		return commit, c.Bodies.Hold(storeTakes(commit))
 	case !errors.As(err, &bad):
 		return nil, err
 	case bad.TooLarge:
@@ -184,14 +183,14 @@ func acceptCommit(c *call, commit *aof.Commit) (aof.Receipt, error) {
 	if err != nil {
 		return aof.Receipt{}, err
 	}
-	defer turn.leave()
-	ctx, done := context.WithTimeoutCause(c.ctx(), roomWait, errNoRoom)
+	defer turn.Leave()
+	ctx, done := limitRoom(c.ctx())
 	defer done()
 	commit.Ack = aof.AckAccepted
 	receipt, err := c.h.store.Commit(ctx, commit)
-	if err == nil && turn.of != nil {
+	if err == nil && turn != nil {
 		if st, gone := streamOf(c, &receipt.Parts[0]); gone == nil {
-			turn.accepted(st, receipt.Parts[0].Last)
+			turn.Accepted(st, receipt.Parts[0].Last)
 		}
 	}
 	return receipt, c.full(err)

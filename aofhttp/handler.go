@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/access"
 	"github.com/aof2/aof/internal/conns"
 	"github.com/aof2/aof/internal/sent"
 )
@@ -75,7 +76,7 @@ type Options struct {
 type Handler struct {
 	store    *aof.Store
 	o        Options
-	memory   *allowance
+	memory   *access.Budget
 	seats    seats
 	waits    seats           // of the requests that wait for the bucket
 	fewFiles bool            // and so fewer places than Options.MaxLive
@@ -128,7 +129,7 @@ func New(store *aof.Store, o Options) (*Handler, error) {
 		}
 		o.Origins[i] = strings.ToLower(origin) // as browsers send it
 	}
-	memory := &allowance{whole: o.MaxMemory, alone: max(o.MaxMemory, memoryLimit()/4), requests: mostRequests(o.MaxLive), shares: map[string]*share{}}
+	memory := access.NewBudget(o.MaxMemory, max(o.MaxMemory, memoryLimit()/4), mostRequests(o.MaxLive))
 	h := &Handler{store: store, o: o, memory: memory, api: describeAPI, life: rand.Text(), began: time.Now(), refused: newRefused(), fewFiles: o.MaxLive < wanted}
 	h.paired, h.sent = store.Options().Lease > 0, sent.NewServer(store)
 	if o.History != nil {

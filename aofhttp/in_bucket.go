@@ -166,7 +166,7 @@ func notInBucket(c *call, first, last aof.Seq, err error) (_ bucketAnswer, statu
 // bucketHas is WaitInBucket for a batch, and ends with the server. Such waits get half of the requests that one caller
 // may have beside its followers, so an absent bucket keeps nobody out. Beyond that, they only ask for an upload.
 func (h *Handler) bucketHas(ctx context.Context, st *aof.Stream, first, last aof.Seq, wait time.Duration) error {
-	if s := h.waits.take(min(h.o.MaxLive, (h.memory.requests-h.o.MaxLive)/2), false, math.MaxInt64); s != nil {
+	if s := h.waits.take(min(h.o.MaxLive, (h.memory.Requests-h.o.MaxLive)/2), false, math.MaxInt64); s != nil {
 		defer s.leave()
 	} else {
 		wait = 0

@@ -239,7 +239,7 @@ func beginWalk(c *call, newer bool) (_ *browse.Walk, err error) {
 			return nil, err
 		}
 	}
-	if err := c.answers.Hold(walkBytes); err != nil {
+	if err := c.Answers.Hold(walkBytes); err != nil {
 		return nil, err
 	}
 	return browse.Begin(c.counted(), c.h.store, q, start, newer)

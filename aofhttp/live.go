@@ -111,10 +111,10 @@ func (f *flow) gathers() int {
 func (f *flow) setWide(wide bool) {
 	switch {
 	case wide && !f.wide:
-		f.wide = f.c.answers.holdSpare(wideBytes)
+		f.wide = f.c.Answers.HoldSpare(wideBytes)
 	case !wide && f.wide:
 		f.wide, f.data = false, nil
-		f.c.answers.give(wideBytes)
+		f.c.Answers.Give(wideBytes)
 	}
 }
 
@@ -143,14 +143,14 @@ func (f *flow) add(rec *aof.Record, behind spot) (more bool, err error) {
 	}
 	labels := wire.MostLabels(rec)
 	if labels > chunkBytes/2 { // the buffer grows for this one record
-		if err := f.c.answers.Hold(int64(labels)); err != nil {
+		if err := f.c.Answers.Hold(int64(labels)); err != nil {
 			return false, err
 		}
 		defer func() {
 			if len(f.data) == 0 {
 				f.data = nil
 			}
-			f.c.answers.give(int64(labels))
+			f.c.Answers.Give(int64(labels))
 		}()
 		length = max(length, f.gathers()) // so it is sent at once
 	}

@@ -4,6 +4,8 @@ import (
 	"io"
 	"runtime"
 	"sync/atomic"
+
+	"github.com/aof2/aof/internal/access"
 )
 
 // The Go scheduler gives each goroutine the same time. So beside hundreds of busy requests of one caller, each step of
@@ -15,12 +17,11 @@ import (
 const (
 	paceBytes   = 64 << 10 // how much a request writes between two passes
 	inputWeight = 16       // a byte that is read counts as so many, because each may become a record
-	fewRequests = 8        // a caller with no more than these passes no gate
 )
 
 // pacer is the way of one request through the gate of its caller.
 type pacer struct {
-	of    *holding        // nil until the request has entered
+	of    *access.Ticket  // nil until the request has entered
 	ended <-chan struct{} // closed when the client has gone
 	bytes atomic.Int64    // since the last pass
 }
@@ -31,17 +32,14 @@ func (p *pacer) moved(bytes int) {
 		return
 	}
 	p.bytes.Store(0)
-	a, s := p.of.of, p.of.share
-	a.mu.Lock()
-	few := s.requests <= fewRequests
-	a.mu.Unlock()
-	if few {
+	gate, busy := p.of.Gate()
+	if !busy {
 		return
 	}
 	select {
-	case s.gate <- struct{}{}:
+	case gate <- struct{}{}:
 		runtime.Gosched()
-		<-s.gate
+		<-gate
 	case <-p.ended:
 	}
 }

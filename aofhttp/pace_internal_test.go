@@ -10,17 +10,15 @@ import (
 	"testing/synctest"
 
 	"github.com/aof2/aof/aoftest"
+	"github.com/aof2/aof/internal/access"
 )
 
 // waitsAtGate reports whether work waits while the gate of caller x is taken. x has so many other requests.
-func waitsAtGate(t *testing.T, a *allowance, requests int, work func()) (waits bool) {
+func waitsAtGate(t *testing.T, a *access.Budget, requests int, work func()) (waits bool) {
 	t.Helper()
-	other := &call{caller: Caller{Name: "x"}}
-	if err := a.enter(other, requests, false); err != nil {
-		t.Fatal(err)
-	}
-	defer a.leave(other, requests)
-	gate, done := other.answers.share.gate, make(chan struct{})
+	other, done := entered(t, a, requests), make(chan struct{})
+	defer other.Leave()
+	gate, _ := other.Gate()
 	gate <- struct{}{}
 	go func() { work(); close(done) }()
 	synctest.Wait()
@@ -56,7 +54,7 @@ func TestBusyRequestsOfACallerTakeTurns(t *testing.T) {
 			{"x", "POST", 5000, 100, true},
 			{"y", "POST", 5000, 100, false},
 			{"x", "GET", 0, 100, true},
-			{"x", "GET", 0, fewRequests - 1, false},
+			{"x", "GET", 0, access.FewRequests - 1, false},
 			{"y", "GET", 0, 100, false},
 		} {
 			body, w := strings.NewReader(strings.Repeat("r", row.body)), httptest.NewRecorder()
@@ -71,9 +69,9 @@ func TestBusyRequestsOfACallerTakeTurns(t *testing.T) {
 
 func TestCommandsAndLongAnswersTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, much := newAllowance(), make([]byte, paceBytes)
-		c := a.entered(t, "x")
-		c.pacer.of, c.w = &c.answers, httptest.NewRecorder()
+		a, much := access.NewBudget(100, 300, 6), make([]byte, paceBytes)
+		c := entered(t, a, 1)
+		c.pacer.of, c.w = &c.Ticket, httptest.NewRecorder()
 		c.h = &Handler{memory: a, o: Options{Command: func(context.Context, *Command) int { return 0 }}}
 		cmd := &Command{Args: []string{"cat"}, Out: io.Discard}
 		cmd.Input = func() (io.Reader, error) { return strings.NewReader(string(much)), nil }

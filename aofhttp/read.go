@@ -90,7 +90,7 @@ func (c *call) page(from shelf, ask *readAsk) error {
 	if p.limit == 0 {
 		p.limit = pageRecords
 	}
-	p.in = &c.answers
+	p.in = &c.Answers
 	defer p.keep()
 	defer p.leave()
 	cursor, err := c.fillPage(from, ask, p)
@@ -169,7 +169,7 @@ func (c *call) fillPage(from shelf, ask *readAsk, p *printer) (spot, error) {
 			length = besides
 		}
 		need := len(p.data) + length + wire.MostLabels(&rec) + aof.MaxStreamName*wire.MostEscaped
-		if p.records > 0 && need > cap(p.data) && p.in.isScarce() {
+		if p.records > 0 && need > cap(p.data) && p.in.IsScarce() {
 			return behind, nil
 		}
 		if err := p.grow(need); err != nil {
@@ -225,7 +225,7 @@ const zipperBytes = 1 << 20
 func (c *call) sendPage(contentType string, t *text) error {
 	h := c.w.Header()
 	h["Vary"] = []string{"Accept, Accept-Encoding"}
-	zips := len(t.data)+len(t.large) >= 1<<10 && accepts(c.r.Header.Get("Accept-Encoding"), "gzip") && c.answers.Hold(zipperBytes) == nil
+	zips := len(t.data)+len(t.large) >= 1<<10 && accepts(c.r.Header.Get("Accept-Encoding"), "gzip") && c.Answers.Hold(zipperBytes) == nil
 	switch {
 	case zips:
 		h.Set("Content-Encoding", "gzip")

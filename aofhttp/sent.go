@@ -26,24 +26,21 @@ func senderOf(c *call) *sent.Caller {
 			return c.may(right, stream)
 		}
 	}
-	room := func(ctx context.Context) (context.Context, context.CancelFunc) {
-		return context.WithTimeoutCause(ctx, roomWait, errNoRoom)
-	}
 	created := func(stream string, err error) {
 		_ = c.h.audit(c.ctx(), whoAsks(c, stream), false, func() (string, error) { return c.result(err), nil })
 	}
-	return &sent.Caller{Name: c.caller.Name, Append: may(Append), Create: may(Create), Created: created, Room: room}
+	return &sent.Caller{Name: c.caller.Name, Append: may(Append), Create: may(Create), Created: created, Room: limitRoom}
 }
 
 // decodeCounted reads JSON of a sender, and counts the memory that the values and the answer take. It passes over
 // fields of later versions.
 func decodeCounted(c *call, text []byte, v any) error {
-	if err := c.bodies.Hold(sentJSONFactor * int64(len(text))); err != nil {
+	if err := c.Bodies.Hold(sentJSONFactor * int64(len(text))); err != nil {
 		return err
 	}
 	streams, err := sent.CountStreams(text)
 	if err == nil {
-		if err := c.bodies.Hold(sentStreamBytes * int64(streams)); err != nil {
+		if err := c.Bodies.Hold(sentStreamBytes * int64(streams)); err != nil {
 			return err
 		}
 		if streams > len(text)/leastStreamJSON { // without a memory limit, nothing else bounds them
@@ -128,7 +125,7 @@ func takeLoad(c *call) error {
 	if err := decodeCounted(c, head, &load); err != nil {
 		return err
 	}
-	if err := c.bodies.Hold(sentPartBytes * int64(len(load.Parts)/2)); err != nil {
+	if err := c.Bodies.Hold(sentPartBytes * int64(len(load.Parts)/2)); err != nil {
 		return err
 	}
 	cut := records{body: &buffer{data: items, in: body.in}, most: int(c.h.store.Options().MaxBatch / leastRecord)}
@@ -159,12 +156,12 @@ func acceptLoad(c *call, load *sent.Load, records []aof.Entry, bytes int) (*sent
 	if err != nil {
 		return nil, err
 	}
-	defer turn.leave()
+	defer turn.Leave()
 	took, err := c.h.sent.Take(c.ctx(), senderOf(c), load, records)
 	if err != nil {
 		return nil, c.full(err)
 	}
-	turn.accepted(took.Stream, took.Version)
+	turn.Accepted(took.Stream, took.Version)
 	return took, nil
 }
 

@@ -3,22 +3,15 @@ package aofhttp
 import (
 	"math"
 	"net/http"
+	"os"
+	"runtime/debug"
 
 	"github.com/aof2/aof/internal/conns"
+	"github.com/aof2/aof/internal/memory"
 )
 
-// share is what one caller has of the allowance. One that had all requests or all memory would keep out everybody else.
-type share struct {
-	name string
-	turn [uses]chan struct{} // full while a request looks for memory
-	gate chan struct{}       // full while a busy request lets others run: see pacer
-
-	backlog backlog
-
-	// Under the mutex of the allowance:
-	requests int
-	held     [uses]int64
-}
+// memoryLimit is what the process may take: the limit of the Go runtime, or that of the control group.
+func memoryLimit() int64 { return min(debug.SetMemoryLimit(-1), memory.CgroupLimit(os.DirFS("/"))) }
 
 // requestBytes is what a request takes while it waits, and its connection.
 const requestBytes = 64 << 10
@@ -47,52 +40,24 @@ func (rt *route) weight(r *http.Request) int {
 	return weight
 }
 
-// enter lets a request begin, and gives it holdings. Where it is not limited, the caller may have any number. leave has to follow.
-func (a *allowance) enter(c *call, weight int, limited bool) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	s := a.shares[c.caller.Name]
-	if s == nil {
-		s = &share{name: c.caller.Name, turn: [uses]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
-		s.gate, s.backlog.turn = make(chan struct{}, 1), make(chan struct{}, 1)
-		a.shares[s.name] = s
-	} else if limited && s.requests+weight > a.requests {
-		p := problem("busy", "%q has reached its limit of %d concurrent requests", s.name, s.requests)
-		p.Limit = int64(a.requests)
-		return p
+// overLimit is the access.Refuse of HTTP.
+func overLimit(busy bool, limit int64, why string) error {
+	if !busy {
+		return limited(limit, "%s", why)
 	}
-	s.requests += weight
-	c.bodies, c.answers = holding{of: a, share: s, use: forBodies}, holding{of: a, share: s, use: forAnswers}
-	return nil
-}
-
-// release gives back all memory of a request, which gets none any more.
-func (a *allowance) release(c *call) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	c.bodies.endLocked()
-	c.answers.endLocked()
-}
-
-// leave ends a request that has entered.
-func (a *allowance) leave(c *call, weight int) {
-	a.release(c)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	s := c.bodies.share
-	if s.requests -= weight; s.requests == 0 {
-		delete(a.shares, s.name)
-	}
+	p := problem("busy", "%s", why)
+	p.Limit = limit
+	return p
 }
 
 // shared serves a request within the share of its caller.
 func (c *call) shared() error {
-	weight := c.route.weight(c.r)
-	if err := c.h.memory.enter(c, weight, !c.route.open && !c.isOwner()); err != nil {
+	counted := !c.route.open && !c.isOwner()
+	if err := c.h.memory.Enter(&c.Ticket, c.caller.Name, c.route.weight(c.r), counted, overLimit); err != nil {
 		return err
 	}
-	defer c.h.memory.leave(c, weight)
-	c.pacer.of, c.pacer.ended = &c.answers, c.r.Context().Done()
+	defer c.Leave()
+	c.pacer.of, c.pacer.ended = &c.Ticket, c.r.Context().Done()
 	if c.r.Method == http.MethodGet && !c.route.open { // the work for an answer comes before its bytes
 		c.pacer.moved(paceBytes)
 	}

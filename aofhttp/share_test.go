@@ -1,7 +1,6 @@
 package aofhttp
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -9,62 +8,45 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/access"
 	"github.com/aof2/aof/internal/conns"
 	"github.com/aof2/aof/internal/logline"
 )
 
-func newAllowance() *allowance {
-	return &allowance{whole: 100, alone: 300, requests: 6, shares: map[string]*share{}}
-}
-
-func (a *allowance) entered(t *testing.T, caller string) *call {
+// entered returns a call of caller x that counts as so many requests.
+func entered(t *testing.T, a *access.Budget, weight int) *call {
 	t.Helper()
-	c := &call{caller: Caller{Name: caller}}
-	if err := a.enter(c, 1, false); err != nil {
+	c := &call{}
+	if err := a.Enter(&c.Ticket, "x", weight, false, overLimit); err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-func kindOfRefusal(err error) string {
-	if err == nil {
-		return ""
+func TestRefusalsOfTheBudgetAreProblems(t *testing.T) {
+	a := access.NewBudget(100, 300, 2)
+	first, second := entered(t, a, 1), entered(t, a, 1)
+	if err := first.Bodies.Hold(300); err != nil {
+		t.Fatal(err)
 	}
-	return ProblemOf(err).Kind
+	for _, row := range []struct {
+		err   error
+		kind  string
+		limit int64
+	}{
+		{first.Bodies.Hold(1), "too-large", 300},
+		{second.Bodies.Hold(1), "busy", 0},
+		{a.Enter(new(access.Ticket), "x", 1, true, overLimit), "busy", 2},
+	} {
+		if p, is := errors.AsType[*Problem](row.err); !is || p.Kind != row.kind || p.Limit != row.limit {
+			t.Errorf("want %s with the limit %d: %#v", row.kind, row.limit, row.err)
+		}
+	}
 }
 
-// One caller never has all requests that there may be, whatever the others do.
-func TestACallerHasItsShareOfTheRequests(t *testing.T) {
-	a := newAllowance()
-	var leave []func()
-	enter := func(caller string, weight int, want string) {
-		t.Helper()
-		c := &call{caller: Caller{Name: caller}}
-		err := a.enter(c, weight, true)
-		if kindOfRefusal(err) != want {
-			t.Errorf("%s takes %d more: %v", caller, weight, err)
-		}
-		if err == nil {
-			leave = append(leave, func() { a.leave(c, weight) })
-		}
-	}
-	enter("a", 4, "")
-	enter("a", 4, "busy")
-	enter("a", 1, "")
-	enter("a", 1, "")
-	enter("a", 1, "busy")
-	enter("b", 4, "")
-	leave[0]()
-	enter("a", 4, "")
-	for _, end := range leave[1:] {
-		end()
-	}
-	if len(a.shares) > 0 {
-		t.Errorf("%v are left", a.shares)
-	}
+func TestTheLimitAndTheWeightOfRequests(t *testing.T) {
 	for _, followers := range []int{1, min(DefaultMaxLive, conns.Followers())} {
 		if most := mostRequests(followers); most < followers || most >= min(followers+conns.Others, conns.PerListener()) {
 			t.Errorf("one caller has %d requests where %d may follow", most, followers)
@@ -83,81 +65,6 @@ func TestACommandCountsAsEightRequests(t *testing.T) {
 	if weight := routes[i].weight(r); weight != 8 {
 		t.Errorf("a command counts as %d", weight)
 	}
-}
-
-// In each row, requests take memory one after the other. They are named after their callers.
-func TestWhoGetsMemory(t *testing.T) {
-	type step struct {
-		request string
-		use     use
-		bytes   int64
-		refusal string
-	}
-	const b, a = forBodies, forAnswers
-	for name, steps := range map[string][]step{
-		"a caller has half of the bodies":  {{"x1", b, 20, ""}, {"x2", b, 20, ""}, {"x3", b, 20, "busy"}, {"y1", b, 25, ""}, {"y2", b, 25, ""}},
-		"and half of the answers":          {{"x1", a, 12, ""}, {"x2", a, 12, ""}, {"x3", a, 12, "busy"}, {"y1", a, 12, ""}, {"y2", a, 12, ""}, {"z1", a, 2, ""}, {"z2", a, 1, "busy"}},
-		"bodies keep their half":           {{"x1", a, 25, ""}, {"y1", a, 25, ""}, {"z1", a, 200, ""}, {"x2", b, 25, ""}, {"x3", b, 25, ""}, {"x4", b, 1, "busy"}},
-		"an outsized body has an end":      {{"x1", b, 250, ""}, {"x1", b, 50, ""}, {"x1", b, 1, "too-large"}, {"y1", b, 301, "too-large"}},
-		"so has an outsized answer":        {{"x1", a, 300, ""}, {"x1", a, 1, "too-large"}},
-		"it takes nothing from others":     {{"x1", b, 40, ""}, {"x1", b, 260, ""}, {"x2", b, 1, "busy"}, {"y1", b, 100, ""}, {"z1", b, 1, "busy"}},
-		"it is one at a time":              {{"x1", b, 200, ""}, {"y1", b, 200, "busy"}, {"x1", b, -200, ""}, {"y1", b, 200, ""}},
-		"small ones do not keep it out":    {{"x1", b, 10, ""}, {"x2", b, 200, ""}, {"x2", b, 100, "busy"}},
-		"what is given back is free again": {{"x1", a, 20, ""}, {"x2", a, 10, "busy"}, {"x1", a, -5, ""}, {"x2", a, 10, ""}},
-	} {
-		all, requests := newAllowance(), map[string]*call{}
-		for i, s := range steps {
-			if requests[s.request] == nil {
-				requests[s.request] = all.entered(t, s.request[:1])
-			}
-			h := [uses]*holding{&requests[s.request].bodies, &requests[s.request].answers}[s.use]
-			if err := h.Hold(s.bytes); kindOfRefusal(err) != s.refusal {
-				t.Errorf("%s, step %d: %v", name, i, err)
-			}
-		}
-		for _, c := range requests {
-			if all.leave(c, 1); c.answers.Hold(1) == nil {
-				t.Errorf("%s: a request that has ended gets memory", name)
-			}
-		}
-		if all.held != [uses]int64{} || all.outsized != [uses]*holding{} {
-			t.Errorf("%s: %v and %v are left", name, all.held, all.outsized)
-		}
-	}
-}
-
-func TestOnlyWhoHoldsNoMemoryWaitsForSome(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := newAllowance()
-		first, second := a.entered(t, "x"), a.entered(t, "x")
-		if err := errors.Join(first.bodies.await(t.Context(), 25), second.bodies.await(t.Context(), 20)); err != nil {
-			t.Fatal(err)
-		}
-		if err := second.bodies.await(t.Context(), 290); kindOfRefusal(err) != "too-large" {
-			t.Error(err)
-		}
-		if err := a.entered(t, "y").bodies.Hold(200); err != nil {
-			t.Fatal(err)
-		}
-		if err := second.bodies.await(t.Context(), 20); kindOfRefusal(err) != "busy" {
-			t.Errorf("who holds some: %v", err)
-		}
-		ctx, end := context.WithCancel(t.Context())
-		got := make(chan error, 2)
-		for range 2 {
-			go func() { got <- a.entered(t, "x").bodies.await(ctx, 20) }()
-		}
-		if synctest.Wait(); len(got) > 0 {
-			t.Fatalf("who holds none did not wait: %v", <-got)
-		}
-		a.leave(first, 1)
-		if synctest.Wait(); len(got) != 1 || <-got != nil {
-			t.Error("there is memory for one of them")
-		}
-		if end(); !errors.Is(<-got, context.Canceled) {
-			t.Error("the other one does not end with its context")
-		}
-	})
 }
 
 func TestATextIsFoundWhereverALargeRecordHasIt(t *testing.T) {

@@ -195,7 +195,7 @@ func (s allStreams) reader(ctx context.Context, o aof.StoreReaderOptions) (sourc
 	o.Prefix, o.Names, o.KeepGoing, o.InBucket = s.prefix, s.names, s.keepGoing, s.inBucket
 	o.Types = s.sieve.ofReader()
 	o.Only = func(name string) bool { return s.c.may(Read, name) == nil }
-	r, err := s.c.h.store.Reader(memory.WithAccount(ctx, &s.c.answers), o)
+	r, err := s.c.h.store.Reader(memory.WithAccount(ctx, &s.c.Answers), o)
 	if err != nil {
 		return nil, err
 	}

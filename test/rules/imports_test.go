@@ -49,9 +49,10 @@ var importTable = map[string]row{
 	"internal/page":     {code: []string{"docs"}},
 	"docs":              {tests: []string{".", "aoftest", "aofhttp"}},
 	"docs/format":       {tests: []string{".", "aoftest", "github.com/klauspost/compress/zstd"}},
-	"aofhttp":           {code: []string{".", "internal/browse", "internal/sent", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/logfile", "internal/logline", "internal/page", "internal/wire", "internal/human", "internal/metric", "internal/mark", "internal/ctxerr", "github.com/klauspost/compress/zstd"}, tests: []string{"test/kit", "aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "test/kit/pipes"}},
+	"aofhttp":           {code: []string{".", "internal/access", "internal/browse", "internal/sent", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/logfile", "internal/logline", "internal/page", "internal/wire", "internal/human", "internal/metric", "internal/mark", "github.com/klauspost/compress/zstd"}, tests: []string{"test/kit", "aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "test/kit/pipes"}},
 	"aofhttp/tokenfile": {code: []string{"aofhttp", "internal/fsys", "internal/reload", "github.com/pelletier/go-toml/v2"}},
 	"internal/reload":   {},
+	"internal/access":   {code: []string{".", "internal/ctxerr", "internal/mark"}},
 	"internal/conns":    {code: []string{"internal/fsys"}, tests: []string{"test/kit/pipes"}},
 	"aofclient":         {code: []string{".", "internal/sent", "internal/conns", "internal/wire", "internal/ctxerr"}, tests: []string{"aofhttp", "aoftest", "object", "object/objecttest", "test/kit", "test/kit/pipes"}},
 	"test/kit/pipes":    {},
@@ -273,7 +274,7 @@ func TestImportsPointDownOnly(t *testing.T) {
 func TestTheTableKeepsTheRootOnTop(t *testing.T) {
 	shared := []string{
 		"internal/wire", "internal/serve", "internal/checkup", "internal/demo", "internal/settings", "internal/follow",
-		"internal/drill", "internal/sent", "internal/browse",
+		"internal/drill", "internal/sent", "internal/browse", "internal/access",
 	}
 	for dir, r := range importTable {
 		if !strings.HasPrefix(dir, "internal/") || slices.Contains(shared, dir) {
