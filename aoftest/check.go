@@ -7,7 +7,6 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/fsys"
-	"github.com/aof2/aof/internal/notes"
 )
 
 // spareFiles bounds the hot files on a disk that a store does not list: recycled
@@ -193,7 +192,7 @@ func (d *Disk) checkRoom() {
 func (d *Disk) taken() (bytes int64, files int) {
 	d.tb.Helper()
 	d.walk(".", func(name string, e fsys.Entry) {
-		if notes.OfSending(name) {
+		if fsys.OfSending(name) {
 			return
 		}
 		f, err := d.fs.Open(name)

@@ -10,7 +10,6 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
-	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/snapshot"
 	"github.com/aof2/aof/internal/tier/warm"
 )
@@ -113,7 +112,7 @@ func MayBegin(fsy fsys.FS, allowed ...string) error {
 		allowed = append(slices.Clip(allowed), UnfinishedMark, journal.Dir, snapshot.Dir, warm.Dir)
 	}
 	for _, e := range entries {
-		if !slices.Contains(allowed, e.Name) && (e.Name != KeptDir || !e.Dir) && !notes.OfSending(e.Name) {
+		if !slices.Contains(allowed, e.Name) && (e.Name != KeptDir || !e.Dir) && !fsys.OfSending(e.Name) {
 			return fmt.Errorf("%w: it holds %q", ErrNotEmpty, e.Name)
 		}
 	}

@@ -31,7 +31,6 @@ import (
 
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/human"
-	"github.com/aof2/aof/internal/notes"
 )
 
 const (
@@ -127,7 +126,7 @@ func New(fsy fsys.FS, limit int64, refuses Refuses, dirs ...string) (*Disk, erro
 			return nil, fmt.Errorf("list %s: %w", dir, err)
 		}
 		for _, e := range entries {
-			if e.Dir || notes.OfSending(e.Name) {
+			if e.Dir || fsys.OfSending(e.Name) {
 				continue
 			}
 			name := e.Name

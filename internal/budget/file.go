@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 
 	"github.com/aof2/aof/internal/fsys"
-	"github.com/aof2/aof/internal/notes"
 )
 
 // Create implements fsys.FS.
@@ -22,7 +21,7 @@ func (d *Disk) Create(name string) (fsys.File, error) {
 
 // Open implements fsys.FS.
 func (d *Disk) Open(name string) (fsys.File, error) {
-	if notes.OfSending(name) {
+	if fsys.OfSending(name) {
 		return d.FS.Open(name)
 	}
 	f, err := d.FS.Open(name)

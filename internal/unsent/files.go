@@ -87,7 +87,7 @@ type Server struct {
 // keyOf also takes the name of an order's file, which is all that is known of a damaged one.
 func keyOf(server string) string {
 	sum := sha256.Sum256([]byte(server))
-	return cmp.Or(notes.KeyIn(server, notes.SendPrefix), fmt.Sprintf("%x", sum[:notes.KeyDigits/2]))
+	return cmp.Or(fsys.KeyIn(server, fsys.SendPrefix), fmt.Sprintf("%x", sum[:fsys.KeyDigits/2]))
 }
 
 // Orders lists the files of all orders.
@@ -96,7 +96,7 @@ func Orders(fsy fsys.FS) (files []fsys.Entry, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("look for the servers that the store sends to: %w", err)
 	}
-	other := func(e fsys.Entry) bool { return notes.KeyIn(e.Name, notes.SendPrefix) == "" }
+	other := func(e fsys.Entry) bool { return fsys.KeyIn(e.Name, fsys.SendPrefix) == "" }
 	return slices.DeleteFunc(entries, other), nil
 }
 
@@ -107,7 +107,7 @@ func Read(fsy fsys.FS) (servers []Server, err error) {
 		s := Server{Order: Order{Server: f.Name}, Unreadable: true}
 		if order, found := notes.Read[Order](fsy, f.Name); found {
 			s = Server{Order: order}
-			s.Note, _ = notes.Read[Note](fsy, notes.SentPrefix+notes.KeyIn(f.Name, notes.SendPrefix))
+			s.Note, _ = notes.Read[Note](fsy, fsys.SentPrefix+fsys.KeyIn(f.Name, fsys.SendPrefix))
 		}
 		servers = append(servers, s)
 	}
@@ -124,7 +124,7 @@ type Files struct{ FS fsys.FS }
 // Keep adds an order to the one that the store has for that server. It writes an unchanged order too: the call that
 // wrote it may have failed or died before the order was durable.
 func (f Files) Keep(o Order) error {
-	name := notes.SendPrefix + keyOf(o.Server)
+	name := fsys.SendPrefix + keyOf(o.Server)
 	unlock, err := fsys.LockEdits(f.FS, name)
 	if err == nil {
 		err = errors.Join(f.add(o), unlock())
@@ -140,30 +140,30 @@ func (f Files) Keep(o Order) error {
 // add writes an order together with the one that exists.
 func (f Files) add(o Order) error {
 	key := keyOf(o.Server)
-	was, _ := notes.Read[Order](f.FS, notes.SendPrefix+key) // a damaged order is for all streams
-	exists, err := f.has(notes.SendPrefix + key)
+	was, _ := notes.Read[Order](f.FS, fsys.SendPrefix+key) // a damaged order is for all streams
+	exists, err := f.has(fsys.SendPrefix + key)
 	if err == nil && !exists {
 		was = o
-		err = f.remove(notes.SentPrefix + key) // a note that came late for an earlier order
+		err = f.remove(fsys.SentPrefix + key) // a note that came late for an earlier order
 	}
 	if err != nil {
 		return err
 	}
-	return f.write(notes.SendPrefix+key, o.with(was))
+	return f.write(fsys.SendPrefix+key, o.with(was))
 }
 
 // Change rewrites the note of a server.
 func (f Files) Change(server string, change func(*Note)) error {
 	key := keyOf(server)
-	if exists, err := f.has(notes.SendPrefix + key); !exists {
+	if exists, err := f.has(fsys.SendPrefix + key); !exists {
 		return cmp.Or(err, ErrStopped)
 	}
-	note, _ := notes.Read[Note](f.FS, notes.SentPrefix+key)
+	note, _ := notes.Read[Note](f.FS, fsys.SentPrefix+key)
 	change(&note)
-	err := f.write(notes.SentPrefix+key, note)
+	err := f.write(fsys.SentPrefix+key, note)
 	if errors.Is(err, fsys.ErrNoSpace) { // only this note lets retention make room
-		if err = f.remove(notes.SentPrefix + key); err == nil {
-			err = f.write(notes.SentPrefix+key, note)
+		if err = f.remove(fsys.SentPrefix + key); err == nil {
+			err = f.write(fsys.SentPrefix+key, note)
 		}
 	}
 	return err
@@ -172,14 +172,14 @@ func (f Files) Change(server string, change func(*Note)) error {
 // Stop removes the order and the note of a server, durably.
 func (f Files) Stop(server string) error {
 	key := keyOf(server)
-	err := f.FS.Remove(notes.SendPrefix + key)
+	err := f.FS.Remove(fsys.SendPrefix + key)
 	if errors.Is(err, fs.ErrNotExist) {
 		return ErrStopped
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.remove(notes.SentPrefix+key), f.FS.SyncDir("."))
+	return errors.Join(f.remove(fsys.SentPrefix+key), f.FS.SyncDir("."))
 }
 
 // writeTries is how often a file is written, because another process may take its temporary file away.

@@ -66,7 +66,7 @@ var importTable = map[string]row{
 	"internal/statelog": {code: []string{"internal/ctxerr"}},
 
 	"internal/wire": {code: []string{".", "internal/human"}},
-	"aoftest":       {code: []string{".", "internal/notes", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
+	"aoftest":       {code: []string{".", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
 	"": {
 		code: []string{
 			"internal/tail",
@@ -81,7 +81,7 @@ var importTable = map[string]row{
 	}},
 	"internal/backup": {
 		code: []string{
-			"internal/notes", "internal/unsent",
+			"internal/unsent",
 			"internal/coordinator", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/fsys", "internal/packs", "internal/tier/warm", "internal/tier/cold", "internal/ctxerr",
 		},
 		tests: []string{"test/kit/livestore", "object/objecttest"},
@@ -169,7 +169,7 @@ var importTable = map[string]row{
 	"internal/journal": {code: []string{"internal/admit", "internal/read", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/ctxerr"}},
 	"internal/read":    {code: []string{"internal/memory", "internal/segment", "internal/mark", "internal/fsys", "internal/ctxerr"}},
 	"internal/notes":   {code: []string{"internal/fsys"}},
-	"internal/budget":  {code: []string{"internal/notes", "internal/fsys", "internal/human"}},
+	"internal/budget":  {code: []string{"internal/fsys", "internal/human"}},
 	"internal/catalog": {},
 	"internal/segment": {code: []string{"github.com/minio/crc64nvme", "github.com/zeebo/xxh3"}},
 	"internal/seekable": {

@@ -1,10 +1,6 @@
-package notes
+package fsys
 
-import (
-	"strings"
-
-	"github.com/aof2/aof/internal/fsys"
-)
+import "strings"
 
 // A store has two files for each server that it sends to: see package unsent. The name of each is one of these
 // prefixes, and a key of KeyDigits hexadecimal digits.
@@ -17,7 +13,7 @@ const (
 // OfSending reports whether a name is that of such a file, of its temporary file or of its lock. Processes without the
 // lock of the store change these files, so no budget counts them.
 func OfSending(name string) bool {
-	name = strings.TrimSuffix(strings.TrimSuffix(name, ".tmp"), fsys.LockSuffix)
+	name = strings.TrimSuffix(strings.TrimSuffix(name, ".tmp"), LockSuffix)
 	return KeyIn(name, SendPrefix) != "" || KeyIn(name, SentPrefix) != ""
 }
 
