@@ -10,9 +10,6 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
-	"github.com/aof2/aof/aofhttp"
-	"github.com/aof2/aof/aofhttp/tokenfile"
-	"github.com/aof2/aof/internal/serve"
 )
 
 // Values has a value for each setting.
@@ -34,18 +31,21 @@ type Server struct {
 	Name, Address string
 }
 
+// The defaults of a server. A test compares them with those of its packages, which this one does not import.
 const (
-	defaultListen = "127.0.0.1:4637"
+	defaultListen       = "127.0.0.1:4637"
+	defaultTokens       = "tokens.toml"
+	defaultMaxFollowers = 5000
 	// serverLockWait is longer than the previous server may take after its drain. That server finishes its last
 	// requests, and then closes the store.
-	serverLockWait = serve.EndWait + serve.Closings*aof.DefaultCloseTimeout
+	serverLockWait = 15*time.Second + 3*aof.DefaultCloseTimeout
 )
 
 func (s Server) withDefaults(dir string) Server {
 	s.Listen = cmp.Or(s.Listen, defaultListen)
-	s.Tokens = cmp.Or(s.Tokens, filepath.Join(dir, tokenfile.Name))
+	s.Tokens = cmp.Or(s.Tokens, filepath.Join(dir, defaultTokens))
 	s.LogLevel = cmp.Or(s.LogLevel, "info")
-	s.MaxFollowers = cmp.Or(s.MaxFollowers, aofhttp.DefaultMaxLive)
+	s.MaxFollowers = cmp.Or(s.MaxFollowers, defaultMaxFollowers)
 	s.LockWait = cmp.Or(s.LockWait, s.Drain+serverLockWait)
 	return s
 }

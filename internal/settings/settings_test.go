@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/aofhttp"
+	"github.com/aof2/aof/aofhttp/tokenfile"
 	"github.com/aof2/aof/internal/serve"
 )
 
@@ -248,6 +250,14 @@ func TestDescriptionsNameTheRealDefaults(t *testing.T) {
 		if actual := e.Row(s).Value; found && named != actual+")" {
 			t.Errorf("%s is %s by default, but its description is %q", s.Key, actual, s.Help)
 		}
+	}
+}
+
+func TestTheDefaultsOfAServerAreThoseOfItsPackages(t *testing.T) {
+	s := Server{}.withDefaults(".")
+	if s.Tokens != tokenfile.Name || s.MaxFollowers != aofhttp.DefaultMaxLive ||
+		s.LockWait != serve.EndWait+serve.Closings*aof.DefaultCloseTimeout {
+		t.Errorf("the defaults are %+v", s)
 	}
 }
 

@@ -35,10 +35,13 @@ var importTable = map[string]row{
 	"internal/follow": {code: []string{
 		".", "internal/fsys", "internal/human", "internal/logfile", "internal/records", "golang.org/x/sys/",
 	}},
-	"internal/settings": {code: []string{
-		".", "aofhttp", "aofhttp/tokenfile", "internal/human", "internal/records", "internal/serve", "object/location",
-		"github.com/pelletier/go-toml/v2", "github.com/spf13/pflag",
-	}},
+	"internal/settings": {
+		code: []string{
+			".", "internal/human", "internal/records", "object/location",
+			"github.com/pelletier/go-toml/v2", "github.com/spf13/pflag",
+		},
+		tests: []string{"aofhttp", "aofhttp/tokenfile", "internal/serve"},
+	},
 	"internal/browse":  {code: []string{".", "internal/logline"}, tests: []string{"aoftest"}},
 	"internal/records": {code: []string{"internal/human", "internal/logfile", "internal/wire"}},
 	"aofcmd": {
