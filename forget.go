@@ -10,7 +10,6 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/coordinator"
-	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
 )
 
@@ -245,46 +244,31 @@ func findStreams(c *catalog.Catalog, name string, id uint32) (live catalog.Strea
 // awaitForgotten waits until no file or object holds the data to be forgotten, or returns the error that prevents this.
 func (s *Store) awaitForgotten(ctx context.Context, f *coordinator.Forgetting) error {
 	defer s.coordinator.Hurry()()
-	acted, moved := s.coordinator.Acted(), s.coordinator.Moved()
-	act, move := acted.At(), moved.At()
-	s.journal.FilesMayBeFree() // failed actions are tried again
-	if m := s.coordinator.Mover(); m != nil {
-		m.Retry()
-		m.Tell()
+	start := func() {
+		s.journal.FilesMayBeFree() // failed actions are tried again
+		if m := s.coordinator.Mover(); m != nil {
+			m.Retry()
+			m.Tell()
+		}
 	}
-	for {
-		actNow, moveNow, told := acted.At(), moved.At(), f.Told().At()
-		left, err := f.Step()
-		if left.None {
-			return nil
+	var left coordinator.Holders
+	err := awaitJobs(ctx, s, start, func(w *coordinator.Wait) (done bool, err error) {
+		w.Watch(f.Told())
+		if left, err = f.Step(); left.None {
+			return true, nil
 		}
-		again, stuck := f.Stuck(act, moveNow > move)
-		if err = cmp.Or(err, stuck); err == nil && left.Kept > 0 && left.Kept == len(left.Files)+len(left.Objects) {
+		if err = cmp.Or(err, f.Stuck(w)); err == nil && left.Kept > 0 && left.Kept == len(left.Files)+len(left.Objects) {
 			err = errKeptForCopy
-		}
-		if s.use(ctx) == ErrClosed {
-			return ErrClosed
 		}
 		if errors.Is(err, fsys.ErrNoSpace) {
 			err = s.full(err)
 		}
-		if err != nil {
-			return remains(left, translate(err))
-		}
-		select {
-		case <-acted.Reached(actNow + 1):
-		case <-moved.Reached(moveNow + 1):
-		case <-f.Told().Reached(told + 1):
-		case <-again:
-		case <-s.journal.Failed():
-			return remains(left, s.refusal(s.journal.Err()))
-		case <-ctx.Done():
-			return remains(left, ctxerr.Error(ctx))
-		}
-		if acted.Ended() {
-			return ErrClosed
-		}
+		return false, translate(err)
+	})
+	if err == nil || err == ErrClosed {
+		return err
 	}
+	return remains(left, err)
 }
 
 var errStray = fmt.Errorf("%w: an unused journal file is damaged, so its contents are unknown; remove it", ErrCorrupt)

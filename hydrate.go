@@ -363,46 +363,22 @@ func (s *Store) evict(ctx context.Context, which func(*catalog.Catalog) ([]uint6
 
 // evicted asks the mover to evict the packs, and waits until all that may be evicted have been removed.
 func (s *Store) evicted(ctx context.Context, packs []uint64) error {
-	m := s.coordinator.Mover()
-	acted, moved := s.coordinator.Acted(), m.Moved()
-	act, move := acted.At(), moved.At()
 	defer s.coordinator.Hurry()()
-	s.journal.GetReady()
-	m.Retry()
-	e := m.Evict(packs)
-	defer e.Withdraw()
-	for {
-		actNow, moveNow := acted.At(), moved.At()
-		if err := m.Fenced(); err != nil {
-			return translate(err)
-		}
-		for _, kind := range []coordinator.ActionKind{coordinator.Activate, coordinator.Evict} {
-			if err := s.coordinator.ErrorSince(kind, act); errors.Is(err, fsys.ErrNoSpace) {
-				return s.full(err)
-			} else if err != nil {
-				return translate(err)
-			}
-		}
-		for _, kind := range []mover.Kind{mover.Look, mover.Confirm} {
-			if err := m.LastError(kind); moveNow > move && err != nil {
-				return translate(err)
-			}
-		}
-		select {
-		case <-e.Done().Reached(1):
-			return nil
-		case <-acted.Reached(actNow + 1):
-			if acted.Ended() {
-				return ErrClosed
-			}
-		case <-moved.Reached(moveNow + 1):
-			if moved.Ended() {
-				return ErrClosed
-			}
-		case <-s.journal.Failed():
-			return s.refusal(s.journal.Err())
-		case <-ctx.Done():
-			return ctxerr.Error(ctx)
-		}
+	m := s.coordinator.Mover()
+	var e *mover.Eviction
+	start := func() {
+		s.journal.GetReady()
+		m.Retry()
+		e = m.Evict(packs)
 	}
+	defer func() { e.Withdraw() }()
+	return awaitJobs(ctx, s, start, func(w *coordinator.Wait) (bool, error) {
+		w.Watch(e.Done())
+		done := e.Done().At() > 0 // read first: the failure of the last eviction is recorded by then
+		err := cmp.Or(m.Fenced(), w.Failure(coordinator.Activate, coordinator.Evict))
+		if errors.Is(err, fsys.ErrNoSpace) {
+			return true, s.full(err)
+		}
+		return done, translate(cmp.Or(err, m.LastError(mover.Look), m.LastError(mover.Confirm)))
+	})
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/coordinator"
-	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
@@ -372,32 +371,19 @@ func (s *Store) mend(ctx context.Context, name string, backup *View) error {
 func (s *Store) cutMended(ctx context.Context, from coordinator.Source, objects bool) error {
 	defer s.coordinator.Hurry()()
 	s.journal.GetReady()
-	began := s.coordinator.Acted().At()
-	s.coordinator.LookAgain(from, objects)
-	for acted := s.coordinator.Acted(); ; {
-		n := acted.At()
+	start := func() { s.coordinator.LookAgain(from, objects) }
+	return awaitJobs(ctx, s, start, func(w *coordinator.Wait) (bool, error) {
 		cutting, left := s.coordinator.Uncut(s.journal.OpenID() - 1)
 		cutting = cutting && !s.opts.HotOnly
 		if !cutting && !s.coordinator.Looks() && !s.coordinator.RecyclesHarmed() && !s.coordinator.ReplacesSnapshot() {
-			return nil
+			return true, nil
 		}
 		if err := s.coordinator.LastError(coordinator.Cut); cutting && err != nil {
-			return translate(errors.Join(append(left, err)...))
+			return true, translate(errors.Join(append(left, err)...))
 		}
-		again, err := s.coordinator.Hinders(began, coordinator.Cut)
-		if errors.Is(err, fsys.ErrNoSpace) { // the pack stays due until there is room
-			return s.full(err)
+		if err := w.Obstacle(coordinator.Cut); errors.Is(err, fsys.ErrNoSpace) { // the pack stays due until there is room
+			return true, s.full(err)
 		}
-		select {
-		case <-again:
-		case <-acted.Reached(n + 1):
-			if acted.Ended() {
-				return ErrClosed
-			}
-		case <-s.journal.Failed():
-			return s.refusal(s.journal.Err())
-		case <-ctx.Done():
-			return ctxerr.Error(ctx)
-		}
-	}
+		return false, nil
+	})
 }

@@ -209,49 +209,41 @@ func (s *Store) Seal(ctx context.Context) error {
 	if err := inTurn(ctx, &s); err != nil {
 		return err
 	}
-	acted := s.coordinator.Acted()
-	before := acted.At()
+	var rolled bool
+	var next uint64 // files from this one on are for the next call
+	var err error
+	start := func() {
+		rolled, err = rollOpenFile(ctx, s)
+		next = s.journal.OpenID()
+	}
+	return awaitJobs(ctx, s, start, func(w *coordinator.Wait) (bool, error) {
+		f := s.journal.Sealer.Rolled()
+		if err != nil || f == nil || f.ID >= next {
+			return true, err
+		}
+		if !rolled {
+			w.CountEarlier()
+		}
+		if err := w.Failure(coordinator.Seal); err != nil && s.journal.Sealer.Rolled() == f {
+			return true, fmt.Errorf("seal %s: %w", f.Name(), translate(err))
+		}
+		return false, nil
+	})
+}
+
+// rollOpenFile durably closes the open journal file, and reports whether there was one to close.
+func rollOpenFile(ctx context.Context, s *Store) (rolled bool, err error) {
 	t, err := wait(ctx, func() (*journal.Ticket, error) {
 		t, err := s.journal.TryRoll(false)
 		return t, s.refusal(err)
 	})
-	if err != nil {
-		return err
+	if err != nil || t == nil {
+		return false, err
 	}
-	if t != nil {
-		if err := s.settled(ctx, *t); err != nil {
-			if ctx.Err() != nil { // no records are in doubt, and the file is still sealed later
-				return ctxerr.Error(ctx)
-			}
-			return err
-		}
+	if err = s.settled(ctx, *t); err != nil && ctx.Err() != nil {
+		err = ctxerr.Error(ctx) // no records are in doubt, and the file is still sealed later
 	}
-	next := s.journal.OpenID() // files from this one on are for the next call
-	if t == nil {
-		before = 0 // this call rolled nothing and causes no retry, so an earlier failure counts
-	}
-	for {
-		at := acted.At()
-		f := s.journal.Sealer.Rolled()
-		if f == nil || f.ID >= next {
-			return nil
-		}
-		var b *journal.BlockError // not a failure: sealing continues once there is room
-		err := s.coordinator.ErrorSince(coordinator.Seal, before)
-		if err != nil && s.journal.Sealer.Rolled() == f && !errors.As(err, &b) {
-			return fmt.Errorf("seal %s: %w", f.Name(), translate(err))
-		}
-		select {
-		case <-acted.Reached(at + 1):
-			if acted.Ended() {
-				return ErrClosed
-			}
-		case <-s.journal.Failed():
-			return s.refusal(s.journal.Err())
-		case <-ctx.Done():
-			return ctxerr.Error(ctx)
-		}
-	}
+	return true, err
 }
 
 // Options returns the options in effect, with defaults in place of zero limits. Another store can be opened with them.

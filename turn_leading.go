@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/aof2/aof/internal/coordinator"
-	"github.com/aof2/aof/internal/ctxerr"
-	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/lease"
 	"github.com/aof2/aof/internal/mover"
 	"github.com/aof2/aof/internal/tier/cold"
@@ -115,34 +113,22 @@ func (l *leading) start() {
 // take returns when the bucket is this life's, and knows the store.
 func (l *leading) take(ctx context.Context) error {
 	s, m := l.store, l.store.uploads.mover
-	acted, changed := s.coordinator.Acted(), l.holder.Changed()
-	before := acted.At()
-	s.journal.GetReady()
-	m.Lead()
-	for {
-		act, move, change := acted.At(), m.Moved().At(), changed.At()
-		status := l.holder.Status()
-		if m.Leads() && status.Left > 0 {
-			return nil
-		}
-		again, unready := s.coordinator.Hinders(before, coordinator.Activate)
-		failure := m.LastFailure()
-		if errors.As(failure, new(*journal.BlockError)) { // the mover goes on once there is room
-			failure = nil
-		}
-		if err := cmp.Or(m.Fenced(), s.journal.Err(), failure, unready); err != nil {
-			return err
-		}
-		select {
-		case <-acted.Reached(act + 1):
-		case <-m.Moved().Reached(move + 1):
-		case <-changed.Reached(change + 1):
-		case <-again:
-		case <-s.journal.Failed():
-		case <-ctx.Done():
-			return ctxerr.Error(ctx)
-		}
+	start := func() {
+		s.journal.GetReady()
+		m.Lead()
 	}
+	var failure error
+	err := s.coordinator.Await(ctx, start, func(w *coordinator.Wait) bool {
+		if w.Watch(l.holder.Changed()); m.Leads() && l.holder.Status().Left > 0 {
+			return true
+		}
+		failure = cmp.Or(m.Fenced(), s.journal.Err(), w.BucketFailure(), w.Obstacle(coordinator.Activate))
+		return failure != nil
+	})
+	if err != nil {
+		return cmp.Or(m.Fenced(), err) // a fence makes the journal fail too
+	}
+	return failure
 }
 
 // listener returns the function for the mover's events, which passes them on to tell. If the mover has stopped for

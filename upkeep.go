@@ -1,12 +1,12 @@
 package aof
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"github.com/aof2/aof/internal/coordinator"
-	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
 )
 
@@ -26,29 +26,25 @@ func (s *Store) Reclaim(ctx context.Context) error {
 		return s.refusal(err)
 	}
 	defer s.coordinator.Hurry()()
-	acted, reclaimed := s.coordinator.Acted().At(), s.coordinator.Reclaimed()
-	next := s.coordinator.Reclaim()
-	select {
-	case <-reclaimed.Reached(next):
-	case <-s.journal.Failed():
-		return s.refusal(s.journal.Err())
-	case <-ctx.Done():
-		return ctxerr.Error(ctx)
-	}
-	if reclaimed.Ended() {
-		return ErrClosed
-	}
-	if err := s.journal.Err(); err != nil {
-		return s.refusal(err)
-	}
-	err := s.coordinator.ReclaimError(acted)
-	if errors.Is(err, fsys.ErrNoSpace) {
-		return s.full(err)
-	}
-	if err != nil {
-		return fmt.Errorf("reclaim: %w", translate(err))
-	}
-	return nil
+	var next uint64
+	start := func() { next = s.coordinator.Reclaim() }
+	return awaitJobs(ctx, s, start, func(w *coordinator.Wait) (bool, error) {
+		reclaimed := s.coordinator.Reclaimed()
+		if w.Watch(reclaimed); reclaimed.At() < next {
+			return false, nil
+		}
+		if err := s.journal.Err(); err != nil {
+			return true, s.refusal(err)
+		}
+		err := w.ReclaimFailure()
+		if errors.Is(err, fsys.ErrNoSpace) {
+			return true, s.full(err)
+		}
+		if err != nil {
+			return true, fmt.Errorf("reclaim: %w", translate(err))
+		}
+		return true, nil
+	})
 }
 
 // CatchUp waits until the journal files that were awaiting compression at Open have been compressed into packs, or
@@ -63,27 +59,26 @@ func (s *Store) CatchUp(ctx context.Context) error {
 		return err
 	}
 	defer s.coordinator.Hurry()()
-	for acted := s.coordinator.Acted(); !acted.Ended(); {
-		at := acted.At()
+	return awaitJobs(ctx, s, func() {}, func(w *coordinator.Wait) (bool, error) {
 		if waiting, _ := s.coordinator.Uncut(s.inherited); !waiting {
-			return nil
+			return true, nil
 		}
 		s.journal.GetReady()
-		again, err := s.coordinator.Hinders(0, coordinator.Activate, coordinator.Cut)
-		if err == nil && again != nil {
-			err = s.coordinator.Stalled()
-		}
-		if err != nil {
-			return translate(err)
-		}
-		select {
-		case <-acted.Reached(at + 1):
-		case <-again:
-		case <-s.journal.Failed():
-			return s.refusal(s.journal.Err())
-		case <-ctx.Done():
-			return ctxerr.Error(ctx)
-		}
+		w.CountEarlier()
+		return false, translate(w.LocalObstacle(coordinator.Activate, coordinator.Cut))
+	})
+}
+
+// awaitJobs is Coordinator.Await with public errors. The wait ends when check reports that the work is done, or returns
+// an error. Closing the store makes jobs fail, so ErrClosed takes the place of any other error.
+func awaitJobs(ctx context.Context, s *Store, start func(), check func(*coordinator.Wait) (bool, error)) error {
+	var failure error
+	ended := s.coordinator.Await(ctx, start, func(w *coordinator.Wait) (done bool) {
+		done, failure = check(w)
+		return done || failure != nil
+	})
+	if err := cmp.Or(failure, s.refusal(ended)); err != nil {
+		return cmp.Or(s.use(context.Background()), err)
 	}
-	return ErrClosed
+	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/aof2/aof/internal/coordinator"
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
-	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/mover"
 )
 
@@ -163,41 +162,16 @@ var errUnknownObjects = errors.New("aof: another copy of this store uploaded the
 func (u *uploads) sealed(ctx context.Context) (passed []error, err error) {
 	s, m := u.store, u.mover
 	goal := mover.Goal{File: s.journal.OpenID() - 1} // before the first file is opened, this wraps and covers any file
-	acted, moved := s.coordinator.Acted(), m.Moved()
-	act, move := acted.At(), moved.At()
-	s.journal.GetReady() // after act was read: only failures from then on count
-	m.Retry()
-	s.journal.FilesMayBeFree() // failed cuts are retried too
-	var block, asked *journal.BlockError
-	for {
-		actNow, moveNow := acted.At(), moved.At()
-		var room <-chan struct{}
-		if errors.As(m.LastFailure(), &block) && block != asked {
-			room = block.Mark.Reached(block.Target)
-		}
-		again, waiting, passed, err := u.uploading(&goal, act, moveNow > move)
-		if s.use(ctx) == ErrClosed {
-			return nil, ErrClosed
-		}
-		if err != nil || !waiting {
-			return passed, err
-		}
-		select {
-		case <-acted.Reached(actNow + 1):
-			if acted.Ended() {
-				return nil, ErrClosed
-			}
-		case <-moved.Reached(moveNow + 1):
-		case <-again:
-		case <-room: // without Retry, the mover would retry only later
-			asked = block
-			m.Retry()
-		case <-s.journal.Failed():
-			return nil, s.refusal(s.journal.Err())
-		case <-ctx.Done():
-			return nil, ctxerr.Error(ctx)
-		}
+	start := func() {
+		s.journal.GetReady()
+		m.Retry()
+		s.journal.FilesMayBeFree() // failed cuts are retried too
 	}
+	err = awaitJobs(ctx, s, start, func(w *coordinator.Wait) (done bool, err error) {
+		done, passed, err = u.uploaded(w, &goal)
+		return done, cmp.Or(s.use(context.Background()), err) // closing may be why packs were skipped
+	})
+	return passed, err
 }
 
 // uploadErr returns the error that keeps packs from being uploaded at present, or nil.
@@ -240,10 +214,9 @@ func (s *Store) CheckBucket(ctx context.Context) error {
 	return translate(err)
 }
 
-// uploading reports whether the upload up to goal is still in progress, the errors of the skipped files and packs, and
-// the error that stops the upload. Only recent failures count: those of the coordinator after its first act actions,
-// and those of the mover if moved is true. again is as in Coordinator.Hinders.
-func (u *uploads) uploading(goal *mover.Goal, act uint64, moved bool) (again <-chan struct{}, waiting bool, passed []error, err error) {
+// uploaded reports whether the upload up to goal has ended, the errors of the skipped files and packs, and the error
+// that has stopped the upload. While the upload continues, there are no errors.
+func (u *uploads) uploaded(w *coordinator.Wait, goal *mover.Goal) (done bool, passed []error, err error) {
 	s, m := u.store, u.mover
 	cutting, uncut := s.coordinator.Uncut(goal.File)
 	cutting = cutting || s.coordinator.Looks() // records that are missing may be found in a file that was mended
@@ -252,36 +225,24 @@ func (u *uploads) uploading(goal *mover.Goal, act uint64, moved bool) (again <-c
 	for _, e := range append(uncut, lost...) {
 		passed = append(passed, translate(e))
 	}
-	if err := m.Fenced(); err != nil {
-		return nil, false, passed, translate(err)
+	if err := m.Fenced(); err != nil || !cutting && !left {
+		return true, passed, translate(err)
 	}
-	if !cutting && !left {
-		return nil, false, passed, nil
-	}
-	var block *journal.BlockError
-	failure := m.LastFailure()
-	if errors.As(failure, &block) {
-		failure = nil // not a failure: the mover continues once there is room
-	}
-	if moved && failure != nil {
-		return nil, false, passed, translate(failure)
+	if err := w.BucketFailure(); err != nil {
+		return true, passed, translate(err)
 	}
 	kinds := []coordinator.ActionKind{coordinator.Activate, coordinator.Cut}
 	if !cutting {
 		kinds = kinds[:1]
 	}
-	again, err = s.coordinator.Hinders(act, kinds...)
-	switch full := errors.Is(err, fsys.ErrNoSpace); {
+	switch err := w.Obstacle(kinds...); {
 	case err == nil:
-		return again, true, passed, nil
-	case full && failure != nil: // the failed work of the mover would have made room
-		err = translate(failure)
-	case full:
-		err = s.full(err)
+		return false, nil, nil
+	case errors.Is(err, fsys.ErrNoSpace):
+		return true, passed, s.full(err)
 	default:
-		err = translate(err)
+		return true, passed, translate(err)
 	}
-	return nil, false, passed, err
 }
 
 // AdoptBucket makes this directory the owner of the bucket, even if a copy of this store, or a store restored from the

@@ -191,9 +191,6 @@ func (c *Coordinator) Stop() {
 	c.reclaimed.End()
 }
 
-// Acted counts up with every action, done or failed.
-func (c *Coordinator) Acted() *mark.Mark { return &c.acted }
-
 // DatedBy returns the latest time at which an event with this date can have happened, both in milliseconds. The date
 // may come from a clock that was ahead.
 func (c *Coordinator) DatedBy(dateMs int64) int64 { return c.dates.By(dateMs) }

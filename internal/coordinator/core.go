@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/aof2/aof/internal/catalog"
-	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/mark"
@@ -90,47 +89,6 @@ func (co *core) LastError(k ActionKind) error {
 	co.mu.Lock()
 	defer co.mu.Unlock()
 	return co.mu.errs[k]
-}
-
-// ErrorSince is LastError if that action ended after Acted had reached n, and nil otherwise. Older errors are ignored,
-// because the action is tried again for the caller.
-func (co *core) ErrorSince(k ActionKind, n uint64) error {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	if co.mu.ended[k] <= n {
-		return nil
-	}
-	return co.mu.errs[k]
-}
-
-// Hinders returns the error of an action of one of these kinds that failed after Acted had reached n, or nil. A lack of
-// room is not returned while running or pending work may free some. In that case, again is closed when the caller
-// should ask once more. Otherwise the caller waits on Acted.
-func (co *core) Hinders(n uint64, kinds ...ActionKind) (again <-chan struct{}, err error) {
-	for _, k := range kinds {
-		err := co.ErrorSince(k, n)
-		switch {
-		case err == nil, isBlocked(err):
-			continue
-		case !errors.Is(err, fsys.ErrNoSpace):
-			return nil, err
-		}
-		if clearing := co.cfg.Journal.Room.NextLook(); clearing != nil {
-			again = clearing
-		} else if co.ErrorSince(k, n) == err { // otherwise the action has been tried again since
-			return nil, err
-		}
-	}
-	return again, nil
-}
-
-// Stalled returns the error of the last cut if only the bucket can give the room for that cut, and else nil.
-// Call it after Hinders, whose channel is closed when the answer may have changed.
-func (co *core) Stalled() error {
-	if !co.stalled.Load() {
-		return nil
-	}
-	return co.LastError(Cut)
 }
 
 func (co *core) stopped() bool {

@@ -402,14 +402,6 @@ func (f *Forgetting) keepsNames() bool {
 	return len(f.before) > 0
 }
 
-// Moved returns the mover's count of moves. Without a bucket it never advances.
-func (c *Coordinator) Moved() *mark.Mark {
-	if c.mover.Bucket == nil {
-		return new(mark.Mark)
-	}
-	return c.mover.Moved()
-}
-
 // ErrHotOnly means that records stay because their hot file holds live records too, and nothing is cut.
 var ErrHotOnly = errors.New("no packs are written, because of HotOnly")
 
@@ -445,18 +437,10 @@ func (f *Forgetting) addObjects(cat *catalog.Catalog, h *Holders) {
 	}
 }
 
-// Stuck returns the error that keeps the remaining holders from being removed. It considers actions that ended after
-// Acted had reached n and, if moved is set, moves. For again, see Hinders.
-func (f *Forgetting) Stuck(n uint64, moved bool) (again <-chan struct{}, err error) {
-	c, m := f.c, f.c.mover
-	if m != nil && m.Fenced() != nil {
-		return nil, m.Fenced()
-	}
-	again, err = c.Hinders(n, append(reclaiming, Cut)...)
-	if err != nil || m == nil || !moved {
-		return again, err
-	}
-	return again, cmp.Or(m.LastFailure(), m.LastError(mover.Erase))
+// Stuck returns the error that keeps the remaining holders from being removed.
+func (f *Forgetting) Stuck(w *Wait) error {
+	m := f.c.mover
+	return cmp.Or(m.Fenced(), w.Obstacle(append(reclaiming, Cut)...), m.LastFailure(), m.LastError(mover.Erase))
 }
 
 // removalComes reports whether a hot file cut for Forget, or a replaced pack, is about to be removed, which frees room.

@@ -64,15 +64,8 @@ func (c *Coordinator) noteReclaimed(s State, seen uint64, held bool) {
 	}
 }
 
-// ReclaimError returns the error that kept room from being freed after Acted had reached n, or nil.
-func (c *Coordinator) ReclaimError(n uint64) error {
-	for _, k := range reclaiming {
-		if err := c.ErrorSince(k, n); err != nil && !isBlocked(err) {
-			return err
-		}
-	}
-	return nil
-}
+// ReclaimFailure returns the failure that has kept room from being freed, or nil.
+func (w *Wait) ReclaimFailure() error { return w.Failure(reclaiming...) }
 
 // reclaiming lists the kinds of action that free the room of dead records.
 var reclaiming = []ActionKind{Activate, Seal, Snapshot, Recycle, Drop, Remove, Release}

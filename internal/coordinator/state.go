@@ -217,8 +217,7 @@ func (c *Coordinator) Uncut(upTo uint64) (waiting bool, left []error) {
 	return waiting, left
 }
 
-// RoomComes reports whether an action or a move that makes room for another pack is due and has not failed. A caller
-// that needs the room waits on Acted or Moved.
+// RoomComes reports whether an action or a move that makes room for another pack is due and has not failed.
 func (co *core) RoomComes() bool {
 	var evict uint64
 	var working bool
