@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/mover"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
@@ -346,15 +347,15 @@ func (s *Store) evict(ctx context.Context, which func(*catalog.Catalog) ([]uint6
 	if len(packs) > 0 {
 		err = s.evicted(ctx, packs)
 	}
-	rep := &EvictReport{}
-	s.ledger.Read(func(c *catalog.Catalog) {
+	rep, m := &EvictReport{}, s.coordinator.Mover()
+	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
 		for _, p := range packs {
 			switch at := c.Location(p); {
 			case at.Evicted:
 				rep.Packs, rep.Bytes = rep.Packs+1, rep.Bytes+sizes[p]
 			case c.PackSize(p) == 0: // dropped
 			default:
-				rep.Kept = append(rep.Kept, KeptPack{p, sizes[p], s.coordinator.Mover().Why(at, p)})
+				rep.Kept = append(rep.Kept, KeptPack{p, sizes[p], m.Why(st, at, p)})
 			}
 		}
 	})

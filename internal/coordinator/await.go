@@ -16,17 +16,17 @@ import (
 //
 // Jobs that failed before start do not count as failures of the Wait, because start has them retried.
 func (c *Coordinator) Await(ctx context.Context, start func(), check func(*Wait) bool) error {
-	w := &Wait{c: c, since: c.acted.At()}
+	w := &Wait{c: c, since: c.sched.Acted.At()}
 	start()
 	for !c.stopped() {
-		acted, moved := c.acted.At(), c.mover.Moved().At() // before check, so that no job ends unnoticed
+		acted, moved := c.sched.Acted.At(), c.sched.Moved.At() // before check, so that no job ends unnoticed
 		w.watched, w.relief, w.unblocked = nil, nil, nil
 		if check(w) {
 			return nil
 		}
 		select {
-		case <-c.acted.Reached(acted + 1):
-		case <-c.mover.Moved().Reached(moved + 1):
+		case <-c.sched.Acted.Reached(acted + 1):
+		case <-c.sched.Moved.Reached(moved + 1):
 		case <-w.watched:
 		case <-w.relief:
 		case <-w.unblocked: // without Retry, the mover would wait until its pause is over
@@ -64,11 +64,10 @@ func (w *Wait) CountEarlier() { w.since = 0 }
 // Failure returns the error of the first of these kinds whose last action has failed. An action that the journal has
 // blocked has not failed: it continues when the block is over.
 func (w *Wait) Failure(kinds ...ActionKind) error {
-	w.c.mu.Lock()
-	defer w.c.mu.Unlock()
+	status := w.c.sched.Status()
 	for _, k := range kinds {
-		if err := w.c.mu.errs[k]; err != nil && w.c.mu.ended[k] > w.since && !isBlocked(err) {
-			return err
+		if r := status.Actions[k]; r.Err != nil && r.Ended > w.since && !isBlocked(r.Err) {
+			return r.Err
 		}
 	}
 	return nil

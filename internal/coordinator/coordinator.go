@@ -9,8 +9,8 @@
 // # Concurrency
 //
 // Each worker is one goroutine. It does one action at a time, and only actions of its own kinds: see workers. No worker
-// calls another. Workers see each other's results in the catalog and in the journal, and plan again when either has
-// changed. Start starts them. Stop ends each after its current action, and waits for them. A store with a bucket also
+// calls another. Workers see each other's results in the catalog, the journal and sched.State, and plan again after a
+// change. Start starts them. Stop ends each after its current action, and waits for them. A store with a bucket also
 // runs the goroutines of the Mover.
 package coordinator
 
@@ -29,6 +29,7 @@ import (
 	"github.com/aof2/aof/internal/metric"
 	"github.com/aof2/aof/internal/mover"
 	"github.com/aof2/aof/internal/retention"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/snapshot"
 	"github.com/aof2/aof/internal/tier/warm"
 )
@@ -115,7 +116,7 @@ func New(cfg Config) *Coordinator {
 func (c *Coordinator) retains() retention.Store {
 	s := retention.Store{
 		FS: c.cfg.FS, Ledger: c.cfg.Ledger, Journal: c.cfg.Journal, Warm: c.cfg.Warm, HotOnly: c.cfg.HotOnly,
-		Full: func() bool { return errors.Is(c.LastError(Prepare), fsys.ErrNoSpace) },
+		Full: func() bool { return c.sched.Status().NoSpace(Prepare) },
 		Accept: func(build func(*catalog.Catalog) (catalog.Decision, error), h ledger.Hooks) (journal.Ticket, error) {
 			return c.accept(byRetainer, build, h)
 		},
@@ -145,11 +146,7 @@ func newMover(c *core, b *mover.Bucket) *mover.Mover {
 	return mover.New(mover.Config{
 		Bucket: b, Journal: c.cfg.Journal, Ledger: c.cfg.Ledger, Warm: c.cfg.Warm, WarmRoom: c.cfg.WarmRoom, Store: c.cfg.Store,
 		LocalAge: c.cfg.LocalAge, Now: c.cfg.Retain.Now, Dates: c.dates, Event: c.cfg.MoveEvent, Yield: c.yield,
-		Decide: c.decide, Acted: &c.acted, CanRecut: c.canRecut,
-		Inactive: func() error { return c.LastError(Activate) },
-		Stuck:    func() error { return c.LastError(Evict) },
-		Uncut:    c.oldestUncut,
-		Full:     func() bool { return errors.Is(c.LastError(Prepare), fsys.ErrNoSpace) },
+		Sched: c.sched, Decide: c.decide,
 	})
 }
 
@@ -187,7 +184,7 @@ func (c *Coordinator) Stop() {
 	}
 	c.retention.End()
 	_ = c.dates.Save()
-	c.acted.End()
+	c.sched.Acted.End()
 	c.reclaimed.End()
 }
 
@@ -207,7 +204,10 @@ func (c *Coordinator) Snapshots() uint64 { return c.snapshots.Kept().Written }
 // do does one action and records its result. seen is the journal's count of changes when the action was planned.
 func (c *Coordinator) do(a Action, seen uint64) {
 	begin := time.Now()
-	forForget := a.Kind == Recycle && c.forgetNeedsRoom(a.File)
+	forForget := false
+	if a.Kind == Recycle {
+		c.sched.Update(func(_ *catalog.Catalog, st *sched.State) { forForget = c.forgetNeedsRoom(st, a.File) })
+	}
 	err := c.act(a)
 	for dropped := forForget && err == nil; dropped; { // before it is prepared for appends
 		dropped, _ = c.cfg.Journal.Directory.DropFree()
@@ -215,35 +215,15 @@ func (c *Coordinator) do(a Action, seen uint64) {
 	if err == nil {
 		c.took[a.Kind].Since(begin)
 	}
-	c.mu.Lock()
-	c.mu.acts++
-	acts := c.mu.acts
-	full, overtaken, before := errors.Is(err, fsys.ErrNoSpace), errors.Is(err, errOvertaken), c.mu.errs[a.Kind]
-	if c.mu.errs[a.Kind] = err; overtaken {
-		c.mu.errs[a.Kind] = nil
-	}
-	c.mu.ended[a.Kind], c.mu.failed[a.Kind] = acts, 0
-	switch {
-	case a.Kind == Cut && (overtaken || err != nil && !full && (before == nil || errors.Is(before, fsys.ErrNoSpace))):
-		// Appends may be waiting for the cut, so a single failure does not count: the cut is retried at once.
-	case err != nil:
-		c.mu.failed[a.Kind] = seen + 1
-	case a.Kind == Recycle: // there is room again; waiting appends get it before the next cut
-		c.mu.errs[Prepare], c.mu.failed[Prepare] = nil, 0
-		if forForget {
-			c.mu.errs[Cut], c.mu.failed[Cut] = nil, 0
+	var count uint64
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		record(st, a.Kind, err, seen)
+		if forForget && err == nil {
+			st.ClearFailure(Cut)
 		}
-	case a.Kind == Evict, a.Kind == Drop, a.Kind == Remove: // there is room for another pack
-		c.mu.errs[Cut], c.mu.failed[Cut] = nil, 0
-	case a.Kind == Cut && errors.As(c.mu.errs[Prepare], new(*journal.HeldError)):
-		c.mu.errs[Prepare], c.mu.failed[Prepare] = nil, 0
-	}
-	c.mu.full[a.Kind] = c.mu.full[a.Kind] && full
-	if a.Kind == Merge && err != nil {
-		c.mu.merging.frees = false // callers must not wait for room from this merge
-	}
-	c.mu.Unlock()
-	c.acted.Advance(acts)
+		count = st.ActionCount
+	})
+	c.sched.Acted.Advance(count)
 	switch { // only now, so that a woken goroutine finds the room, or the file that may be removed
 	case err == nil && (a.Kind == Cut || a.Kind == Release || a.Kind == Snapshot):
 		c.cfg.Journal.Room.RetryWithMoreRoom()
@@ -253,35 +233,63 @@ func (c *Coordinator) do(a Action, seen uint64) {
 		c.cfg.Journal.FilesMayBeFree()
 	}
 	if err != nil {
-		c.tell(a, err, full)
+		c.tell(a, err)
+	}
+}
+
+// record records the result of an action, and clears the failures whose cause the action has removed. seen is the
+// journal's count of changes when the action was planned.
+func record(st *sched.State, k ActionKind, err error, seen uint64) {
+	full, overtaken := errors.Is(err, fsys.ErrNoSpace), errors.Is(err, errOvertaken)
+	r := &st.Actions[k]
+	first := r.Err == nil || st.NoSpace(k)
+	st.ActionCount++
+	*r = sched.Result{Err: err, Ended: st.ActionCount, Reported: r.Reported && full}
+	if overtaken {
+		r.Err = nil
+	}
+	switch {
+	case k == Cut && (overtaken || err != nil && !full && first):
+		// Appends may be waiting for the cut, so a single failure does not count: the cut is retried at once.
+	case err != nil:
+		r.FailedAt = seen + 1
+	case k == Recycle: // there is room again; waiting appends get it before the next cut
+		st.ClearFailure(Prepare)
+	case k == Evict, k == Drop, k == Remove: // there is room for another pack
+		st.ClearFailure(Cut)
+	case k == Cut && errors.As(st.Actions[Prepare].Err, new(*journal.HeldError)):
+		st.ClearFailure(Prepare)
+	}
+	if k == Merge && err != nil {
+		st.Merges.Frees = false // callers must not wait for room from this merge
 	}
 }
 
 // tell reports a failed action as an event. Expected failures are not reported: the action was stopped, overtaken or
 // blocked, or room is about to be made for it. A lack of room is reported only once, because each refused append causes
 // another attempt and gets the error itself.
-func (c *Coordinator) tell(a Action, err error, full bool) {
+func (c *Coordinator) tell(a Action, err error) {
+	full, known := errors.Is(err, fsys.ErrNoSpace), false
 	if errors.Is(err, errStopped) || errors.Is(err, errOvertaken) || isBlocked(err) || full && c.makesRoom(a) {
 		return
 	}
-	c.mu.Lock()
-	known := full && c.mu.full[a.Kind]
-	c.mu.full[a.Kind] = full
-	c.mu.Unlock()
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		known, st.Actions[a.Kind].Reported = full && st.Actions[a.Kind].Reported, full
+	})
 	if !known {
 		c.event(Event{Action: a, Err: err})
 	}
 }
 
-// failures reports which kinds of action have failed since the last change. seen is the journal's count of changes.
+// failures reports which kinds of action have failed since the last change, and which of them were only blocked. seen
+// is the journal's count of changes.
 // Repeated failures cause no change, because actions that need a file do not ask for one: see journal.TryDecide.
-func (c *Coordinator) failures(seen uint64) (failed [kinds]bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for k, at := range c.mu.failed {
-		failed[k] = at == seen+1
+func failures(st *sched.State, seen uint64) (failed, blocked [kinds]bool) {
+	for k, r := range st.Actions {
+		failed[k] = r.FailedAt == seen+1
+		blocked[k] = failed[k] && isBlocked(r.Err)
 	}
-	return failed
+	return failed, blocked
 }
 
 // act does one action.

@@ -352,7 +352,7 @@ func TestStopAtAnyTime(t *testing.T) {
 				t.Error(err)
 			}
 			s.over = true
-			<-s.c.acted.Reached(1 << 60) // ended
+			<-s.c.sched.Acted.Reached(1 << 60) // ended
 			next := open(t, s.mem.Clone())
 			if !next.found.Clean || len(next.found.Damage) > 0 {
 				t.Errorf("the next life finds %+v", next.found)

@@ -14,17 +14,18 @@ import (
 	"github.com/aof2/aof/internal/mover"
 	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/retention"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // core is what the workers of a store have in common.
 type core struct {
 	cfg       Config
+	sched     *sched.Scheduler
 	stop      chan struct{}
 	workers   sync.WaitGroup // all goroutines but those of the mover
 	mover     *mover.Mover
 	retention *retention.Retainer
 	dates     *notes.Clock  // measures how long records have been dead, or on this disk
-	acted     mark.Mark     // counts actions done, also those that failed
 	choices   mark.Mark     // the count of changes up to which the merger has looked for packs to merge
 	ids       chan struct{} // the token for giving packs their ids, see takeID
 	release   atomic.Bool   // the files that are kept for appends are to be removed
@@ -40,37 +41,13 @@ type core struct {
 	stalled   atomic.Bool  // a cut lacks room that only the bucket can give
 	hurries   atomic.Int64 // callers that wait for cuts and merges
 	largest   largest      // the size of the largest pack, cached
-
-	mu struct {
-		sync.Mutex
-		acts     uint64               // see acted
-		errs     [kinds]error         // of the last action of each kind
-		ended    [kinds]uint64        // the value of acts when the last action of each kind ended
-		failed   [kinds]uint64        // if that action failed, its count of changes plus one: see failures
-		full     [kinds]bool          // a lack of room was reported for this kind, and has lasted since
-		sealing  bool                 // a file is being sealed; it holds its room until the sealer closes it
-		cutting  uint64               // the file that is being cut, 0 for none
-		rescued  map[uint64]bool      // packs that were made again with records from the tail
-		uncut    map[uint64]uncutFile // sealed files that could not be cut
-		recut    map[uint64]bool      // packs that were cut again in this life, or could not be
-		looked   map[uint64]bool      // hot files searched in this life for records that their packs lack
-		harmed   map[uint64]bool      // damaged hot files; each is removed once its pack has all records sought
-		unlisted map[uint64]bool      // harmed files that may hold streams deleted before the file was sealed
-		refills  map[uint64]bool      // packs without a hot file for which the source was asked
-		asked    bool                 // a caller wants damage to be mended
-		objects  bool                 // damaged objects are mended too, while that caller waits
-		givesUp  bool                 // see GiveUpAbsent
-		mending  bool                 // a file or a pack is being examined for mending
-		source   Source               // supplies records that cannot be read here; nil for none
-		merging  merges               // the merger's state that other goroutines read
-	}
 }
 
 func newCore(cfg Config) *core {
-	co := &core{cfg: cfg, dates: notes.OpenClock(cfg.FS, cfg.Retain.Now), stop: make(chan struct{}), ids: make(chan struct{}, 1)}
-	co.mu.rescued = map[uint64]bool{}
-	co.mu.uncut, co.mu.recut, co.mu.looked = map[uint64]uncutFile{}, map[uint64]bool{}, map[uint64]bool{}
-	co.mu.harmed, co.mu.unlisted, co.mu.refills = map[uint64]bool{}, map[uint64]bool{}, map[uint64]bool{}
+	co := &core{
+		cfg: cfg, sched: sched.New(cfg.Ledger), dates: notes.OpenClock(cfg.FS, cfg.Retain.Now),
+		stop: make(chan struct{}), ids: make(chan struct{}, 1),
+	}
 	co.further.Store(MostUncut)
 	return co
 }
@@ -85,11 +62,7 @@ func isBlocked(err error) bool {
 func (co *core) nowMs() int64 { return co.retention.NowMs() }
 
 // LastError returns the error of the last action of a kind, or nil if the action succeeded.
-func (co *core) LastError(k ActionKind) error {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	return co.mu.errs[k]
-}
+func (co *core) LastError(k ActionKind) error { return co.sched.Status().Actions[k].Err }
 
 func (co *core) stopped() bool {
 	select {

@@ -12,6 +12,7 @@ import (
 	"github.com/aof2/aof/internal/merge"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/segment"
 )
 
@@ -40,13 +41,13 @@ func (ct *cutter) cut(file uint64) error {
 	}
 	defer ct.giveID()
 	ct.countBacklog()
-	ct.setCutting(file)
-	defer ct.setCutting(0)
 	var pack uint64
 	var runs []catalog.Run
-	merging := ct.mergingID()
-	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		if pack = cat.NextPack(); pack == merging {
+	var forForget bool
+	defer ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Cutting = 0 })
+	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		st.Cutting, forForget = file, ct.forgetNeedsRoom(st, file)
+		if pack = cat.NextPack(); pack == st.Merges.ID {
 			pack++
 		}
 		if state, _ := cat.File(file); state.Pack == 0 {
@@ -56,7 +57,7 @@ func (ct *cutter) cut(file uint64) error {
 	if len(runs) == 0 || pack > packs.MaxID {
 		return nil
 	}
-	size, forForget := int64(0), ct.forgetNeedsRoom(file)
+	size := int64(0)
 	if r := ct.cfg.WarmRoom; r != nil {
 		size = ct.foreseenPack(f, runs)
 		err := r.Admit(size, ct.spare(size))
@@ -110,12 +111,6 @@ func (ct *cutter) checkSpare(pack uint64, size int64) error {
 	return errors.Join(err, ct.unwrite(pack))
 }
 
-func (ct *cutter) setCutting(file uint64) {
-	ct.mu.Lock()
-	defer ct.mu.Unlock()
-	ct.mu.cutting = file
-}
-
 // foreseenPack estimates the size of a hot file's pack: one and a half times its size at the compression ratio of the
 // newest pack. If the file's pack has run out of room before, no compression is assumed. Dead records do not count.
 func (ct *cutter) foreseenPack(f *journal.File, runs []catalog.Run) (bytes int64) {
@@ -158,9 +153,9 @@ const segmentMore = 512
 
 // uncut returns the error of a cut. If the file was recycled meanwhile, the cut counts as overtaken, not as failed.
 func (ct *cutter) uncut(file uint64, err error) error {
-	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 		if _, there := cat.File(file); !there {
-			ct.noteUncut(file, nil)
+			delete(st.Uncut, file)
 			err = fmt.Errorf("%w: %w", errOvertaken, err)
 		}
 	})
@@ -203,32 +198,14 @@ func (co *core) unwrite(pack uint64) error {
 	return co.cfg.Warm.Drop(pack)
 }
 
-// uncutFile is why a sealed file is not cut as others are.
-type uncutFile struct {
-	why uncutWhy
-	err error
-}
-
-type uncutWhy uint8
-
-const (
-	uncutLater uncutWhy = iota + 1 // the file could not be read: other files come first
-	uncutEver                      // the file does not verify: the next life tries it again
-)
-
 // noteUncut notes that a file stays uncut because reading it failed with unread. A nil error clears that note.
 func (co *core) noteUncut(file uint64, unread error) {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	var damage *read.DamageError
-	switch {
-	case unread == nil:
-		delete(co.mu.uncut, file)
-	case errors.As(unread, &damage), errors.Is(unread, segment.ErrTooLong):
-		co.mu.uncut[file] = uncutFile{uncutEver, unread}
-	default:
-		co.mu.uncut[file] = uncutFile{uncutLater, unread}
-	}
+	final := errors.As(unread, new(*read.DamageError)) || errors.Is(unread, segment.ErrTooLong)
+	co.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		if st.Uncut[file] = (sched.Uncut{Err: unread, Final: final}); unread == nil {
+			delete(st.Uncut, file)
+		}
+	})
 }
 
 // packer makes the segments of one pack.
@@ -368,10 +345,3 @@ func (k *packer) pass(payload int) error { return k.c.pass(&k.passed, payload, &
 
 // mostDropped is how many packs are dropped at once.
 const mostDropped = 64
-
-// forgetRecut clears the note that a pack was cut again, once the pack no longer exists.
-func (co *core) forgetRecut(pack uint64) {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	delete(co.mu.recut, pack)
-}

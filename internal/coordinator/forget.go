@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/mover"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/snapshot"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
@@ -23,20 +24,11 @@ import (
 // dead records after DeletedAge: hot files that hold them are recycled, packs are rewritten without them, and the old
 // objects are erased.
 
-// Forgetting is a request to remove every copy of some dead records.
+// Forgetting is a caller's handle of a request to remove every copy of some dead records.
 type Forgetting struct {
-	c      *Coordinator
-	before map[uint32]uint64 // by ordinal: records before this seq are removed; math.MaxUint64 for a deleted stream
-	told   mark.Mark         // see Told
-	calm   func()            // ends the mover's hurry for this request
-
-	// Under the mutex of the coordinator:
-	files   []uint64         // sealed hot files that hold such records
-	tries   map[uint64]int   // how often a pack was chosen to be written again
-	why     map[uint64]error // packs that cannot be written again, with the reason
-	settled bool             // no pack held such records when the merger last checked, between merges
-	objects map[uint64]bool  // objects still to be erased when no pack held such records; nil until then
-	unnamed uint64           // a decision by which the catalog had lost the deleted names; 0 until then
+	c    *Coordinator
+	req  *sched.Forget
+	calm func() // ends the mover's hurry for this request
 }
 
 // mostTries is how often a pack is written again for one request. Work that overtook an attempt comes first.
@@ -46,7 +38,8 @@ const mostTries = 3
 // or trimmed, and their hot files sealed. The caller calls Withdraw when it stops waiting. Hot files with records of
 // streams that the catalog no longer knows are recycled too.
 func (c *Coordinator) Forget(before map[uint32]uint64) *Forgetting {
-	f := &Forgetting{c: c, before: before, tries: map[uint64]int{}, why: map[uint64]error{}, calm: func() {}}
+	req := &sched.Forget{Before: before, Tries: map[uint64]int{}, Why: map[uint64]error{}}
+	f := &Forgetting{c: c, req: req, calm: func() {}}
 	if c.mover.Bucket != nil {
 		f.calm = c.mover.HurryErasing()
 	}
@@ -56,14 +49,11 @@ func (c *Coordinator) Forget(before map[uint32]uint64) *Forgetting {
 		upTo, asked := before[ordinal]
 		return !known || asked && first < upTo
 	}
-	files := c.cfg.Journal.Holding(holds, func(decision []byte) bool {
+	req.Files = c.cfg.Journal.Holding(holds, func(decision []byte) bool {
 		ordinal := catalog.Names(decision)
 		return ordinal != 0 && holds(ordinal, math.MaxUint64-1) // as if the decision were the stream's last record
 	})
-	c.mu.Lock()
-	f.files = files
-	c.mu.merging.forgets = append(c.mu.merging.forgets, f)
-	c.mu.Unlock()
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Forgets = append(st.Forgets, req) })
 	c.cfg.Journal.FilesMayBeFree()
 	return f
 }
@@ -71,25 +61,23 @@ func (c *Coordinator) Forget(before map[uint32]uint64) *Forgetting {
 // Withdraw takes the request back.
 func (f *Forgetting) Withdraw() {
 	f.calm()
-	f.c.mu.Lock()
-	defer f.c.mu.Unlock()
-	f.c.mu.merging.forgets = slices.DeleteFunc(f.c.mu.merging.forgets, func(o *Forgetting) bool { return o == f })
+	f.c.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.Forgets = slices.DeleteFunc(st.Forgets, func(o *sched.Forget) bool { return o == f.req })
+	})
 }
 
 // Told counts up when the result of Step has changed without an action or a move. The merger advances it: no pack holds
 // the records any more, or a pack cannot be written again. It has nothing to do with telling the bucket.
-func (f *Forgetting) Told() *mark.Mark { return &f.told }
+func (f *Forgetting) Told() *mark.Mark { return &f.req.Told }
 
 // forgottenFile returns a hot file to recycle for a Forget request, or 0.
-func (co *core) forgottenFile(cat *catalog.Catalog) uint64 {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	for _, f := range co.mu.merging.forgets {
-		for _, file := range f.files {
+func (co *core) forgottenFile(cat *catalog.Catalog, st *sched.State) uint64 {
+	for _, f := range st.Forgets {
+		for _, file := range f.Files {
 			if !cat.Packed(file) {
 				continue
 			}
-			if co.mover.LetGo(cat, file); co.mover.GoesSoon(cat, file) { // Forget is a person's order
+			if co.mover.LetGo(cat, st, file); co.mover.GoesSoon(cat, st, file) { // Forget is a person's order
 				return file
 			}
 		}
@@ -100,12 +88,11 @@ func (co *core) forgottenFile(cat *catalog.Catalog) uint64 {
 // forgetNeedsRoom reports whether a Forget request waits for this hot file or a later one, on a disk that packs and hot
 // files share. Then the file's pack need not leave spare room. In return, the free files are removed as soon as this
 // file is recycled, which gives the room back.
-func (co *core) forgetNeedsRoom(file uint64) bool {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	return co.cfg.WarmRoom != nil && co.cfg.WarmRoom.Limit() == 0 && slices.ContainsFunc(co.mu.merging.forgets, func(f *Forgetting) bool {
-		return slices.ContainsFunc(f.files, func(id uint64) bool { return id >= file })
-	})
+func (co *core) forgetNeedsRoom(st *sched.State, file uint64) bool {
+	return co.cfg.WarmRoom != nil && co.cfg.WarmRoom.Limit() == 0 &&
+		slices.ContainsFunc(st.Forgets, func(f *sched.Forget) bool {
+			return slices.ContainsFunc(f.Files, func(id uint64) bool { return id >= file })
+		})
 }
 
 // admitForgetting asks for room for a pack that replaces a file or pack with records to forget. If packs share the disk
@@ -142,19 +129,20 @@ func ForgetNeeds(cat *catalog.Catalog, others [][]int64, packs []uint64) (most i
 }
 
 // chooseForgotten chooses a pack to write again for a Forget request, unless a merge is running in the bucket.
-func (mg *merger) chooseForgotten() {
+func (mg *merger) chooseForgotten(forgets []*sched.Forget) {
 	m := &mg.merging
-	mg.mu.Lock()
-	forgets := slices.Clone(mg.mu.merging.forgets)
-	mg.mu.Unlock()
 	for _, f := range forgets {
-		f.settle()
 		var packs []catalog.Weight
 		quiet := false
-		mg.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-			quiet = mg.quiet(cat)
-			for _, id := range f.packs(cat) {
+		mg.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+			quiet = mg.quiet(cat, st)
+			for _, id := range mg.packsToForget(cat, f) {
 				packs = append(packs, cat.Weight(id))
+			}
+			// No merge is running on the disk, so the replaced packs are already queued for removal.
+			if settled := len(packs) == 0; settled != f.Settled {
+				f.Settled = settled
+				f.Told.Advance(f.Told.At() + 1)
 			}
 		})
 		for _, w := range packs {
@@ -168,15 +156,19 @@ func (mg *merger) chooseForgotten() {
 			obstacle := mg.obstacleTo(g)
 			switch {
 			case g.far && !quiet:
-				mg.mover.BucketConfirmed() // makes this life claim the bucket
+				mg.bucketConfirmed() // makes this life claim the bucket
 			case !mg.mayRewrite(w):
-				f.noteFailed(w.Pack, cmp.Or(mg.whyLeftOut(w.Pack), errNotRewritten))
+				mg.noteFailed(f, w.Pack, cmp.Or(mg.whyLeftOut(w.Pack), errNotRewritten))
 			case obstacle != nil && (mg.RoomComes() || mg.removalComes()):
 				m.defers = true // the pack is checked again after that work
-			case f.takeFirstTry(w.Pack):
+			case f.Tries[w.Pack] == 0:
+				f.Tries[w.Pack]++
 				m.next = mg.together(g, packs)
-			case f.takeNextTry(w.Pack, obstacle):
+			case f.Tries[w.Pack] < mostTries:
+				f.Tries[w.Pack]++
 				m.next = g
+			default:
+				mg.noteFailed(f, w.Pack, cmp.Or(mg.LastError(Merge), obstacle, errOvertaken))
 			}
 		}
 	}
@@ -223,69 +215,27 @@ func (mg *merger) together(first group, others []catalog.Weight) group {
 
 var errNotRewritten = errors.New("it does not verify")
 
-// settle notes whether no pack holds such records any more. The merger calls it between merges, so the replaced packs
-// are already queued for removal.
-func (f *Forgetting) settle() {
-	none := false
-	f.c.cfg.Ledger.Read(func(cat *catalog.Catalog) { none = len(f.packs(cat)) == 0 })
-	f.c.mu.Lock()
-	news := f.settled != none
-	f.settled = none
-	f.c.mu.Unlock()
-	if news {
-		f.told.Advance(f.told.At() + 1)
+// packsToForget returns the packs that hold records of a request. A store without a bucket skips evicted packs: it is a
+// backup, and their objects belong to the original.
+func (co *core) packsToForget(cat *catalog.Catalog, f *sched.Forget) (packs []uint64) {
+	for _, ordinal := range slices.Sorted(maps.Keys(f.Before)) {
+		packs = append(packs, cat.LeftoversOf(ordinal, f.Before[ordinal])...)
 	}
-}
-
-// packs returns the packs that hold such records. A store without a bucket skips evicted packs: it is a backup, and
-// their objects belong to the original.
-func (f *Forgetting) packs(cat *catalog.Catalog) (packs []uint64) {
-	for _, ordinal := range slices.Sorted(maps.Keys(f.before)) {
-		packs = append(packs, cat.LeftoversOf(ordinal, f.before[ordinal])...)
-	}
-	if f.c.mover.Bucket == nil {
+	if co.mover.Bucket == nil {
 		packs = slices.DeleteFunc(packs, func(id uint64) bool { return cat.Location(id).Evicted })
 	}
 	slices.Sort(packs)
 	return slices.Compact(packs)
 }
 
-// takeFirstTry reports whether this is the first attempt to write a pack again. If so, it counts the attempt.
-func (f *Forgetting) takeFirstTry(pack uint64) bool {
-	f.c.mu.Lock()
-	defer f.c.mu.Unlock()
-	if f.tries[pack] > 0 {
-		return false
-	}
-	f.tries[pack]++
-	return true
-}
-
-// takeNextTry counts another attempt to write a pack again, and reports whether it is within mostTries. obstacle is the
-// current obstacle, or nil.
-func (f *Forgetting) takeNextTry(pack uint64, obstacle error) bool {
-	f.c.mu.Lock()
-	f.tries[pack]++
-	again := f.tries[pack] <= mostTries
-	err := cmp.Or(f.c.mu.errs[Merge], obstacle)
-	f.c.mu.Unlock()
-	if !again {
-		f.noteFailed(pack, cmp.Or(err, errOvertaken))
-	}
-	return again
-}
-
 // noteFailed notes the first reason why a pack cannot be written again. Step returns it to the caller.
-func (f *Forgetting) noteFailed(pack uint64, err error) {
-	f.c.mu.Lock()
-	known := f.why[pack] != nil
-	if !known {
-		f.why[pack] = err
-	}
-	f.c.mu.Unlock()
-	if !known {
-		f.told.Advance(f.told.At() + 1)
-	}
+func (mg *merger) noteFailed(f *sched.Forget, pack uint64, err error) {
+	mg.sched.Update(func(*catalog.Catalog, *sched.State) {
+		if f.Why[pack] == nil {
+			f.Why[pack] = err
+			f.Told.Advance(f.Told.At() + 1)
+		}
+	})
 }
 
 // Sweep removes files that belong to no pack, because they may hold such records too.
@@ -327,22 +277,20 @@ func (h *Holders) noteKept(n int, until time.Time) {
 // finds none of them begins the second: it fixes the objects to wait for, and has the snapshots written anew.
 func (f *Forgetting) Step() (h Holders, err error) {
 	c, asks := f.c, false
-	c.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		for _, id := range f.files {
+	c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		for _, id := range f.req.Files {
 			if s, there := cat.File(id); there {
 				h.Files = append(h.Files, journal.FileName(id))
-				if u := c.mu.uncut[id]; s.LiveRuns > 0 && (u.why != 0 || c.cfg.HotOnly) {
+				if u := st.Uncut[id]; s.LiveRuns > 0 && (u.Err != nil || c.cfg.HotOnly) {
 					err = cmp.Or(err, fmt.Errorf("journal file %d holds other records that are not in a pack: %w",
-						id, orHotOnly(u.err)))
+						id, orHotOnly(u.Err)))
 				}
 				if c.mover.Bucket == nil && s.LiveRuns > 0 && s.Pack != 0 && cat.Location(s.Pack).Evicted {
 					err = cmp.Or(err, fmt.Errorf("journal file %d holds other records: %w", id, ErrOriginals))
 				}
 			}
 		}
-		for _, id := range f.packs(cat) {
+		for _, id := range c.packsToForget(cat, f.req) {
 			at, before := cat.Location(id), len(h.Files)+len(h.Objects)
 			if !at.Evicted {
 				h.Files = append(h.Files, warm.Name(id))
@@ -351,22 +299,22 @@ func (f *Forgetting) Step() (h Holders, err error) {
 				h.Objects = append(h.Objects, cold.Key(at.Claim, id))
 				h.noteKept(len(h.Files)+len(h.Objects)-before, c.mover.MergesFrom(at.Claim))
 			}
-			if why := cmp.Or(f.why[id], c.mover.Lost(id)); why != nil {
+			if why := cmp.Or(f.req.Why[id], st.Lost[id]); why != nil {
 				err = cmp.Or(err, fmt.Errorf("write pack %d again: %w", id, why))
 			}
 		}
-		for _, g := range c.mu.merging.gone {
-			h.Files = append(h.Files, warm.Name(g.pack))
+		for _, g := range st.Merges.Replaced {
+			h.Files = append(h.Files, warm.Name(g.Pack))
 		}
-		settled := f.settled || c.cfg.HotOnly // with HotOnly nothing is merged
-		if settled && len(h.Files)+len(h.Objects) == 0 || f.objects != nil {
+		settled := f.req.Settled || c.cfg.HotOnly // with HotOnly nothing is merged
+		if settled && len(h.Files)+len(h.Objects) == 0 || f.req.Objects != nil {
 			// This is the second stage.
-			f.addObjects(cat, &h)
-			asks = f.addSnapshots(cat, &h)
+			f.addObjects(cat, st, &h)
+			asks = f.addSnapshots(cat, st, &h)
 		}
 		h.None = settled && len(h.Files)+len(h.Objects) == 0
 	})
-	if asks { // not under the mutexes
+	if asks { // not under the lock
 		c.cfg.Journal.FilesMayBeFree()
 	}
 	return h, err
@@ -374,32 +322,32 @@ func (f *Forgetting) Step() (h Holders, err error) {
 
 // addSnapshots adds the snapshots, on the disk and in the bucket, that may still have the names and metadata of deleted
 // streams. It also has them written anew. asks means that the keeper has yet to be woken for this.
-func (f *Forgetting) addSnapshots(cat *catalog.Catalog, h *Holders) (asks bool) {
+func (f *Forgetting) addSnapshots(cat *catalog.Catalog, st *sched.State, h *Holders) (asks bool) {
 	c := f.c
 	if f.keepsNames() {
 		return false
 	}
-	if asks = f.unnamed == 0; asks {
-		f.unnamed = cat.LastSeq()
-		c.rewrites.Store(max(c.rewrites.Load(), f.unnamed))
+	if asks = f.req.Unnamed == 0; asks {
+		f.req.Unnamed = cat.LastSeq()
+		c.rewrites.Store(max(c.rewrites.Load(), f.req.Unnamed))
 	}
-	if c.snapshots.Kept().Since < f.unnamed {
+	if c.snapshots.Kept().Since < f.req.Unnamed {
 		h.Files = append(h.Files, snapshot.Dir)
 	}
 	if c.mover.Bucket != nil {
-		h.Objects = append(h.Objects, c.mover.Renew(f.unnamed)...)
+		h.Objects = append(h.Objects, c.mover.Renew(st, f.req.Unnamed)...)
 	}
 	return asks
 }
 
 // keepsNames reports whether the request removes only records, and no whole stream.
 func (f *Forgetting) keepsNames() bool {
-	for _, before := range f.before {
+	for _, before := range f.req.Before {
 		if before == math.MaxUint64 {
 			return false
 		}
 	}
-	return len(f.before) > 0
+	return len(f.req.Before) > 0
 }
 
 // ErrHotOnly means that records stay because their hot file holds live records too, and nothing is cut.
@@ -417,19 +365,19 @@ func orHotOnly(err error) error {
 
 // addObjects adds the remaining objects of those that were to be erased when no pack held such records any more. It is
 // not known which of these objects hold the records.
-func (f *Forgetting) addObjects(cat *catalog.Catalog, h *Holders) {
+func (f *Forgetting) addObjects(cat *catalog.Catalog, st *sched.State, h *Holders) {
 	if f.c.mover.Bucket == nil {
 		return
 	}
 	all := cat.ObjectsToGo()
-	if f.objects == nil {
-		f.objects = map[uint64]bool{}
+	if f.req.Objects == nil {
+		f.req.Objects = map[uint64]bool{}
 		for _, o := range all {
-			f.objects[o.Pack] = true
+			f.req.Objects[o.Pack] = true
 		}
 	}
 	for _, o := range all {
-		if !f.objects[o.Pack] || f.c.mover.IsEmpty(o.Pack) {
+		if !f.req.Objects[o.Pack] || st.Emptied[o.Pack] {
 			continue
 		}
 		h.Objects = append(h.Objects, cold.Key(o.Claim, o.Pack))
@@ -444,10 +392,9 @@ func (f *Forgetting) Stuck(w *Wait) error {
 }
 
 // removalComes reports whether a hot file cut for Forget, or a replaced pack, is about to be removed, which frees room.
-func (co *core) removalComes() bool {
-	goes := false
-	co.cfg.Ledger.Read(func(cat *catalog.Catalog) { goes = co.forgottenFile(cat) != 0 })
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	return goes || len(co.mu.merging.gone) > 0
+func (co *core) removalComes() (comes bool) {
+	co.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		comes = co.forgottenFile(cat, st) != 0 || len(st.Merges.Replaced) > 0
+	})
+	return comes
 }

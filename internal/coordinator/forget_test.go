@@ -8,6 +8,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/fsys/memfs"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // Packs that hold what is to be forgotten are written again together, and then nothing holds it.
@@ -77,7 +78,7 @@ func TestForgettingWaitsForRoomThatComes(t *testing.T) {
 	s.settle()
 	s.warmRoom(0)
 	s.trim(s.lanes[0], 7)
-	s.c.mu.merging.gone = []gone{{pack: 99, ended: make(chan struct{})}}
+	s.c.st().Merges.Replaced = []sched.Replaced{{Pack: 99, Ended: make(chan struct{})}}
 	f := s.c.Forget(map[uint32]uint64{s.lanes[0].Ordinal: 7})
 	defer f.Withdraw()
 	for range mostTries + 1 {

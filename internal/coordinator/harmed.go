@@ -6,31 +6,31 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // The coordinator remembers which hot files are damaged. Such a file is recycled as soon as no record is sought in it.
 
 // lookedAt notes that a file was looked at for records that cannot be read, and whether it is damaged.
 func (co *core) lookedAt(f *journal.File, harmed bool) {
-	var unlisted bool
+	var runs int
+	var err error
 	if harmed {
-		_, runs, err := co.cfg.Journal.Sealer.SealedAs(f)
-		co.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+		_, sealed, e := co.cfg.Journal.Sealer.SealedAs(f)
+		runs, err = len(sealed), e
+	}
+	co.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		if st.Searched[f.ID] = true; harmed {
 			known, _ := cat.File(f.ID)
-			unlisted = err != nil || len(runs) > len(known.Runs)
-		})
-	}
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	if co.mu.looked[f.ID] = true; harmed {
-		co.mu.harmed[f.ID], co.mu.unlisted[f.ID] = true, unlisted
-	}
+			st.Harmed[f.ID], st.Unlisted[f.ID] = true, err != nil || runs > len(known.Runs)
+		}
+	})
 }
 
-// mayHoldDead reports whether a damaged hot file may hold deleted or trimmed records. The mutex of core is held.
-func (co *core) mayHoldDead(cat *catalog.Catalog, file uint64) bool {
+// mayHoldDead reports whether a damaged hot file may hold deleted or trimmed records.
+func (co *core) mayHoldDead(cat *catalog.Catalog, st *sched.State, file uint64) bool {
 	f, _ := cat.File(file)
-	return co.mu.unlisted[file] || slices.ContainsFunc(f.Runs, func(r catalog.Run) bool {
+	return st.Unlisted[file] || slices.ContainsFunc(f.Runs, func(r catalog.Run) bool {
 		r.Last = r.First // Live looks at the last record, and here the first one counts
 		return !cat.Live(r)
 	})
@@ -38,10 +38,8 @@ func (co *core) mayHoldDead(cat *catalog.Catalog, file uint64) bool {
 
 // Harmed says that a hot file is damaged. If its pack has all that is looked for, the file goes.
 func (c *Coordinator) Harmed(file uint64) {
-	c.mu.Lock()
-	news := !c.mu.harmed[file]
-	c.mu.harmed[file] = true
-	c.mu.Unlock()
+	news := false
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) { news, st.Harmed[file] = !st.Harmed[file], true })
 	if news {
 		c.cfg.Journal.FilesMayBeFree()
 	}
@@ -50,15 +48,13 @@ func (c *Coordinator) Harmed(file uint64) {
 // noteHarmed notes the hot files in which earlier lives have missed records. Once these records are trimmed, the
 // catalog no longer says that the file is damaged.
 func (c *Coordinator) noteHarmed() {
-	c.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+	c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 		if !cat.Lacking() {
 			return
 		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
 		for f := range cat.Files() {
 			if open, givenUp := cat.MissingIn(f.Pack); len(open)+len(givenUp) > 0 {
-				c.mu.harmed[f.File] = true
+				st.Harmed[f.File] = true
 			}
 		}
 	})
@@ -66,28 +62,26 @@ func (c *Coordinator) noteHarmed() {
 
 // RecyclesHarmed reports whether a damaged hot file is about to be recycled, and no failure has prevented that.
 func (c *Coordinator) RecyclesHarmed() (due bool) {
-	c.cfg.Ledger.Read(func(cat *catalog.Catalog) { due = c.harmedFile(cat) != 0 || c.harmedLingers(cat) })
-	return due && c.LastError(Recycle) == nil && c.LastError(Snapshot) == nil
+	c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		due = (c.harmedFile(cat, st) != 0 || c.harmedLingers(cat, st)) &&
+			st.Actions[Recycle].Err == nil && st.Actions[Snapshot].Err == nil
+	})
+	return due
 }
 
 // harmedLingers reports whether the journal still has a damaged hot file whose recycling has been decided.
-func (co *core) harmedLingers(cat *catalog.Catalog) bool {
-	co.mu.Lock()
-	harmed := slices.Collect(maps.Keys(co.mu.harmed))
-	co.mu.Unlock()
+func (co *core) harmedLingers(cat *catalog.Catalog, st *sched.State) bool {
 	unsealed, _ := co.cfg.Journal.OldestUnsealed()
-	return slices.ContainsFunc(harmed, func(file uint64) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(st.Harmed)), func(file uint64) bool {
 		_, known := cat.File(file)
 		return !known && file < unsealed && co.cfg.Journal.Hot(file) != nil
 	})
 }
 
 // harmedFile is a damaged hot file whose pack has all that is looked for, 0 for none.
-func (co *core) harmedFile(cat *catalog.Catalog) uint64 {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	for file := range co.mu.harmed {
-		if cat.Packed(file) && co.mover.GoesSoon(cat, file) {
+func (co *core) harmedFile(cat *catalog.Catalog, st *sched.State) uint64 {
+	for file := range st.Harmed {
+		if cat.Packed(file) && co.mover.GoesSoon(cat, st, file) {
 			return file
 		}
 	}

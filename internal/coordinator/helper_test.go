@@ -19,6 +19,7 @@ import (
 	"github.com/aof2/aof/internal/locator"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/retention"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/snapshot"
 	"github.com/aof2/aof/internal/tier/warm"
 	"github.com/aof2/aof/test/kit/barestore"
@@ -324,4 +325,17 @@ func (s *tidal) pack(files int) {
 			s.t.Fatal(err)
 		}
 	}
+}
+
+// st returns the scheduling state, for tests in which no worker runs.
+func (c *Coordinator) st() (state *sched.State) {
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) { state = st })
+	return state
+}
+
+// fail records the failure of an action that was planned at the count of changes seen.
+func (c *Coordinator) fail(k ActionKind, err error, seen uint64) {
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.Actions[k].Err, st.Actions[k].FailedAt = err, seen+1
+	})
 }

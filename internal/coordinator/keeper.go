@@ -17,7 +17,8 @@ type keeper struct {
 	snapshots    *snapshot.Set
 	rested       time.Time // until then, a sealed file alone causes no snapshot
 	clearing     clearing
-	awaitsMerger bool // the merger has yet to check whether a merge frees room
+	nextUnread   <-chan struct{} // closed when the oldest replaced pack can be removed, as of the last plan
+	awaitsMerger bool            // the merger has yet to check whether a merge frees room
 }
 
 // restsFor is the pause after a snapshot, as a multiple of the time that the snapshot took. During the pause, a sealed

@@ -8,6 +8,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/retention"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // Deleted or trimmed records leave a pack when half of the pack is dead, and at the latest after Config.DeletedAge. The
@@ -29,7 +30,7 @@ type leftovers struct {
 const missedAgain = time.Hour
 
 // ripe returns the next ripe pack that is due.
-func (mg *merger) ripe(cat *catalog.Catalog) (r catalog.Leftovers, ok bool) {
+func (mg *merger) ripe(cat *catalog.Catalog, st *sched.State) (r catalog.Leftovers, ok bool) {
 	k := &mg.leftovers
 	if k.next = retention.Never; mg.cfg.DeletedAge == 0 {
 		return r, false
@@ -43,7 +44,7 @@ func (mg *merger) ripe(cat *catalog.Catalog) (r catalog.Leftovers, ok bool) {
 	if !ok {
 		return r, false
 	}
-	if k.away && time.Until(k.rest) > 0 && mg.quiet(cat) {
+	if k.away && time.Until(k.rest) > 0 && mg.quiet(cat, st) {
 		k.away, k.rest = false, time.Time{}
 	}
 	due := max(ripens, now+time.Until(k.rest).Milliseconds())
@@ -101,14 +102,11 @@ type clearing struct {
 // unwantedFile returns a hot file to recycle because it is damaged or may hold dead records, or 0. For dead records, it
 // is the file of a ripe pack, or the oldest file that was cut. The oldest file may have records of streams that were
 // deleted before its cut. So it is recycled at DeletedAge in any store in which records have died.
-func (kp *keeper) unwantedFile(cat *catalog.Catalog, oldest uint64) uint64 {
-	if file := cmp.Or(kp.forgottenFile(cat), kp.harmedFile(cat)); file != 0 {
+func (kp *keeper) unwantedFile(cat *catalog.Catalog, st *sched.State, oldest uint64) uint64 {
+	if file := cmp.Or(kp.forgottenFile(cat, st), kp.harmedFile(cat, st)); file != 0 {
 		return file
 	}
-	kp.mu.Lock()
-	file := kp.mu.merging.unwanted
-	kp.mu.Unlock()
-	if cat.Packed(file) && kp.mayRecycle(cat, file, true) {
+	if file := st.Merges.Unwanted; cat.Packed(file) && kp.mayRecycle(cat, st, file, true) {
 		return file
 	}
 	kp.clearing.recycleAt = retention.Never
@@ -161,7 +159,7 @@ func (co *core) isOld(cat *catalog.Catalog, file uint64) bool {
 // rouseForRipe makes the journal ready for decisions when a pack is ripe.
 func (mg *merger) rouseForRipe() {
 	ok := false
-	mg.cfg.Ledger.Read(func(cat *catalog.Catalog) { _, ok = mg.ripe(cat) })
+	mg.sched.Update(func(cat *catalog.Catalog, st *sched.State) { _, ok = mg.ripe(cat, st) })
 	if ok && !mg.leftovers.roused {
 		mg.leftovers.roused = true
 		mg.cfg.Journal.GetReady()
@@ -172,31 +170,35 @@ func (mg *merger) rouseForRipe() {
 // are skipped. If a pack's hot file still exists, the pack is written again after that file is recycled.
 func (mg *merger) chooseRipe() {
 	m, k := &mg.merging, &mg.leftovers
-	stuck := mg.LastError(Recycle) != nil || mg.LastError(Snapshot) != nil
 	for m.far == nil && len(m.next.packs) == 0 {
 		var w catalog.Weight
-		var ok, quiet bool
-		unwanted := uint64(0)
-		mg.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+		var ok, quiet, asks bool
+		mg.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 			var r catalog.Leftovers
-			if r, ok = mg.ripe(cat); !ok {
+			was := st.Merges.Unwanted
+			st.Merges.Unwanted = 0
+			if r, ok = mg.ripe(cat, st); !ok {
 				return
 			}
-			w, quiet = cat.Weight(r.Pack), mg.quiet(cat)
-			if w.Hot && w.LiveSegments > 0 && !stuck && mg.mayRecycle(cat, w.File, true) {
-				unwanted = w.File
+			w, quiet = cat.Weight(r.Pack), mg.quiet(cat, st)
+			stuck := st.Actions[Recycle].Err != nil || st.Actions[Snapshot].Err != nil
+			if w.Hot && w.LiveSegments > 0 && !stuck && mg.mayRecycle(cat, st, w.File, true) {
+				st.Merges.Unwanted, asks, ok = w.File, w.File != was, false
 			} else {
 				k.behind = r
 			}
 		})
-		if mg.askToRecycle(unwanted); !ok || unwanted != 0 {
+		if asks { // the keeper recycles that file
+			mg.cfg.Journal.FilesMayBeFree()
+		}
+		if !ok {
 			return
 		}
 		g := mg.alone(w)
 		switch {
 		case g.far && !quiet:
 			k.away = true
-			mg.mover.BucketConfirmed() // makes this life claim the bucket
+			mg.bucketConfirmed() // makes this life claim the bucket
 		case mg.mayRewrite(w):
 			m.next = g
 		default:
@@ -213,17 +215,6 @@ func (mg *merger) alone(w catalog.Weight) group {
 	g.far = mg.mover.Bucket != nil && (w.Evicted || !mg.roomFor(g))
 	g.frees = !g.far && w.Live <= w.Raw/2
 	return g
-}
-
-// askToRecycle tells the keeper which hot file keeps a pack from being written again, 0 for none.
-func (mg *merger) askToRecycle(file uint64) {
-	mg.mu.Lock()
-	is := mg.mu.merging.unwanted == file
-	mg.mu.merging.unwanted = file
-	mg.mu.Unlock()
-	if !is && file != 0 {
-		mg.cfg.Journal.FilesMayBeFree()
-	}
 }
 
 // mayRewrite reports whether a pack can be merged alone. Unlike mayMerge, it accepts hydrated packs.

@@ -23,8 +23,8 @@ func TestAFileThatIsGoneIsForgotten(t *testing.T) {
 		s.roll()
 		s.settle()
 	}
-	if len(s.c.mu.uncut) > 0 {
-		t.Errorf("after %q: %v", s.done(), s.c.mu.uncut)
+	if len(s.c.st().Uncut) > 0 {
+		t.Errorf("after %q: %v", s.done(), s.c.st().Uncut)
 	}
 }
 
@@ -65,11 +65,11 @@ func TestAMergeOnlyHoldsUpMending(t *testing.T) {
 	}
 	s.warm.Doubt(1)
 	s.c.LookAgain(nil, false)
-	s.c.setMerging(9, nil)
+	s.c.st().Merges.ID = 9
 	if a := s.c.next(&everyone, s.j.Changed().At()); !s.c.Looks() || a.Kind == Cut {
 		t.Errorf("it is due: %t, and next comes %+v", s.c.Looks(), a)
 	}
-	s.c.setMerging(0, nil)
+	s.c.st().Merges.ID = 0
 	if s.settle(); s.c.Looks() {
 		t.Error("it is still due")
 	}

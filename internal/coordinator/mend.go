@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof/internal/locator"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/segment"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
@@ -23,85 +24,76 @@ import (
 // and when an intact copy was put in its place. If it has records that the pack lacks, it is cut again, and the new
 // pack replaces the old one. While there is a Source, packs without a hot file are made again too.
 
-// looksAgain reports whether a file is to be searched for records that its pack lacks. The mutex of core is held.
-func (co *core) looksAgain(cat *catalog.Catalog, f *catalog.FileState) bool {
+// looksAgain reports whether a file is to be searched for records that its pack lacks.
+func (co *core) looksAgain(cat *catalog.Catalog, st *sched.State, f *catalog.FileState) bool {
 	open, _ := cat.MissingIn(f.Pack)
-	return len(open) > 0 && !co.mu.looked[f.File] && co.mu.merging.id == 0 // a merge may want the next id
+	return len(open) > 0 && !st.Searched[f.File] && st.Merges.ID == 0 // a merge may want the next id
 }
 
-// Source has copies of records that cannot be read here. It calls add in order for its records from first to last.
-type Source func(ordinal uint32, first, last uint64, add func(rec segment.Record, epoch uint64) error) error
+// Source has copies of records that cannot be read here.
+type Source = sched.Source
 
 // LookAgain has all files searched again for records that their packs lack, and has failed cuts tried again.
 // Unreadable records are taken from the source, nil for none. With objects, a pack is also made again if only a
 // damaged object is left of it. Looked ends this.
 func (c *Coordinator) LookAgain(from Source, objects bool) {
-	c.mu.Lock()
-	clear(c.mu.looked)
-	clear(c.mu.refills)
-	clear(c.mu.rescued)
-	c.mu.asked, c.mu.objects = true, objects
-	clear(c.mu.uncut)
-	c.mu.source = from
-	c.mu.Unlock()
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		clear(st.Searched)
+		clear(st.Refilled)
+		clear(st.Rescued)
+		clear(st.Uncut)
+		st.Repair.Asked, st.Repair.Objects, st.Repair.Source = true, objects, from
+	})
 	c.cfg.Journal.FilesMayBeFree()
 }
 
 // GiveUpAbsent makes the records of absent objects count as lost, until Looked.
 func (c *Coordinator) GiveUpAbsent() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.mu.givesUp = true
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Repair.GivesUp = true })
 }
 
 // Looked ends what LookAgain has begun.
 func (c *Coordinator) Looked() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.mu.source, c.mu.objects, c.mu.givesUp = nil, false, false
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Repair = sched.Repair{Asked: st.Repair.Asked} })
 }
 
 // Looks reports whether a file is being looked at, or is still to be, for records that its pack lacks.
 func (c *Coordinator) Looks() (due bool) {
-	c.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		due = !c.cfg.HotOnly && c.toRefill(cat) != 0
-		c.mu.Lock()
-		defer c.mu.Unlock()
+	c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		due = !c.cfg.HotOnly && c.toRefill(cat, st) != 0
 		for f := range cat.Files() {
 			open, _ := cat.MissingIn(f.Pack)
-			due = due || !c.cfg.HotOnly && len(open) > 0 && !c.mu.looked[f.File]
+			due = due || !c.cfg.HotOnly && len(open) > 0 && !st.Searched[f.File]
 		}
-		due = due || c.mu.mending
+		due = due || st.Mending
 	})
 	return due
 }
 
 // toRefill returns a pack without a hot file that is to be made again, 0 for none. The pack is damaged, or it lacks
 // records that the source may have.
-func (co *core) toRefill(cat *catalog.Catalog) uint64 {
-	co.mu.Lock()
-	defer co.mu.Unlock()
+func (co *core) toRefill(cat *catalog.Catalog, st *sched.State) uint64 {
 	for _, pack := range co.cfg.Warm.Doubted() {
-		if co.isSalvaged(cat, pack) && !co.mu.refills[pack] {
+		if co.isSalvaged(cat, st, pack) && !st.Refilled[pack] {
 			return pack
 		}
 	}
 	if co.mover.Bucket != nil {
 		for _, pack := range co.mover.Bucket.Packs.Doubted() { // and so may be its hot file
-			if f, known := cat.PackFile(pack); known && f.Needed && !co.cfg.Warm.Sound(pack) && co.mu.recut[pack] && !co.mu.refills[pack] && cat.Weight(pack).Hot {
+			if f, known := cat.PackFile(pack); known && f.Needed && !co.cfg.Warm.Sound(pack) && st.Recut[pack] && !st.Refilled[pack] && cat.Weight(pack).Hot {
 				return pack
 			}
 		}
 	}
 	for _, pack := range co.OnlyDamaged(cat) {
-		if co.mu.objects && !co.mu.refills[pack] {
+		if st.Repair.Objects && !st.Refilled[pack] {
 			return pack
 		}
 	}
 	for _, pack := range cat.LackingPacks() {
 		open, givenUp := cat.MissingIn(pack)
-		asks := co.mu.source != nil && len(open)+len(givenUp) > 0 && (len(open) == 0 || !cat.Weight(pack).Hot)
-		if asks && !co.mu.refills[pack] || !co.mu.rescued[pack] && co.mover.Tail.Rescued(open) {
+		asks := st.Repair.Source != nil && len(open)+len(givenUp) > 0 && (len(open) == 0 || !cat.Weight(pack).Hot)
+		if asks && !st.Refilled[pack] || !st.Rescued[pack] && co.mover.Tail.Rescued(open) {
 			return pack
 		}
 	}
@@ -120,41 +112,33 @@ func (co *core) OnlyDamaged(cat *catalog.Catalog) (packs []uint64) {
 }
 
 // isSalvaged reports whether a damaged pack is made again without its unreadable records. No other copy has the other
-// records, except a hot file that is damaged too. They have to get into the bucket, or mending was asked for. The
-// mutex of core is held.
-func (co *core) isSalvaged(cat *catalog.Catalog, pack uint64) bool {
+// records, except a hot file that is damaged too. They have to get into the bucket, or mending was asked for.
+func (co *core) isSalvaged(cat *catalog.Catalog, st *sched.State, pack uint64) bool {
 	f, known := cat.PackFile(pack)
 	if !known || !f.Needed {
 		return false
 	}
 	w := cat.Weight(pack)
-	return !w.Copied && (!w.Hot || co.mu.recut[pack]) && (co.mover.Bucket != nil || co.mu.asked)
+	return !w.Copied && (!w.Hot || st.Recut[pack]) && (co.mover.Bucket != nil || st.Repair.Asked)
 }
 
-// mends notes that a file or a pack is being looked at, and returns what notes the end.
-func (co *core) mends(pack uint64) (end func()) {
-	set := func(is bool) {
-		co.mu.Lock()
-		defer co.mu.Unlock()
-		if co.mu.mending = is; is {
-			co.mu.refills[pack] = true
+// beginMending notes that a file or a pack is being examined. It refuses during a merge, which may want the next id.
+func (co *core) beginMending(pack uint64) (ok bool) {
+	co.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		if ok = st.Merges.ID == 0; ok {
+			st.Mending, st.Refilled[pack] = true, true
 		}
-	}
-	set(true)
-	return func() { set(false) }
+	})
+	return ok
 }
 
 // source returns the source for the records that a pack lacks, nil for none. The tail of the bucket comes first.
-func (co *core) source(pack uint64) Source {
-	var open []catalog.Range
-	co.cfg.Ledger.Read(func(cat *catalog.Catalog) { open, _ = cat.MissingIn(pack) })
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	if !co.mu.rescued[pack] && co.mover.Tail.Rescued(open) {
-		co.mu.rescued[pack] = true
+func (co *core) source(st *sched.State, pack uint64, open []catalog.Range) Source {
+	if !st.Rescued[pack] && co.mover.Tail.Rescued(open) {
+		st.Rescued[pack] = true
 		return co.mover.Tail.Records
 	}
-	return co.mu.source
+	return st.Repair.Source
 }
 
 // mend makes a pack again if some of the records that it lacks can be read by now, or the source has them. The new
@@ -164,23 +148,24 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 		return err
 	}
 	defer ct.giveID()
-	if ct.mergingID() != 0 {
+	if !ct.beginMending(was) {
 		return nil // it is looked at again behind the merge
 	}
-	defer ct.mends(was)()
+	defer ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Mending = false })
 	if repaired, err := ct.mendsAlone(was); repaired || err != nil {
 		return err
 	}
-	k := packer{c: ct, file: f, from: ct.source(was)}
+	k := packer{c: ct, file: f}
 	var last uint64
 	var p catalog.PackState
 	defer func() { ct.mendLater(p.File, was, err) }()
 	var open []catalog.Range
 	var runs []catalog.Run
-	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 		k.pack, last = cat.NextPack(), cat.LastSeq()
 		p, _ = cat.Pack(was)
 		open, _ = cat.MissingIn(was)
+		k.from = ct.source(st, was, open)
 		if f != nil {
 			runs = liveRuns(cat, f.ID)
 			return
@@ -228,10 +213,10 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 // mending was asked for.
 func (ct *cutter) isLost(pack uint64) (bool, error) {
 	damage, err := ct.cfg.Warm.Verify(context.Background(), pack, func() {})
-	ct.mu.Lock()
-	defer ct.mu.Unlock()
 	if errors.Is(err, fs.ErrNotExist) {
-		return ct.mu.asked, nil
+		asked := false
+		ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) { asked = st.Repair.Asked })
+		return asked, nil
 	}
 	return err == nil && len(damage) > 0, err
 }
@@ -270,11 +255,11 @@ func (ct *cutter) mendLater(file, pack uint64, err error) {
 		return
 	}
 	ct.cutShort = file // it may take more than was foreseen
-	ct.mu.Lock()
-	defer ct.mu.Unlock()
-	delete(ct.mu.looked, file)
-	delete(ct.mu.refills, pack)
-	delete(ct.mu.rescued, pack)
+	ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		delete(st.Searched, file)
+		delete(st.Refilled, pack)
+		delete(st.Rescued, pack)
+	})
 }
 
 // remake writes a pack that replaces p. name is the file or object that is read. last is the last decision that was
@@ -335,10 +320,11 @@ func (ct *cutter) awaitsObject(p *catalog.PackState, runs []catalog.Run, lacks [
 // backup, the first step of giving records up, counts it as lost.
 func (ct *cutter) objectMayReturn(p *catalog.PackState, lacks []catalog.Range) bool {
 	var f catalog.PackFile
-	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) { f, _ = cat.PackFile(p.Pack) })
-	ct.mu.Lock()
-	ordered := ct.mu.givesUp
-	ct.mu.Unlock()
+	var ordered bool
+	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		f, _ = cat.PackFile(p.Pack)
+		ordered = st.Repair.GivesUp
+	})
 	loses := slices.ContainsFunc(lacks, func(r catalog.Range) bool { return !catalog.Within(p.Missing, r) })
 	if ordered || !loses || !f.Uploaded || ct.mover.Bucket == nil {
 		return false
@@ -419,17 +405,21 @@ var errFound = errors.New("coordinator: found")
 
 // replaced queues packs that a merged pack has replaced. The keeper removes each once it has no readers left.
 func (co *core) replaced(packs []uint64) (err error) {
+	var retired []sched.Replaced
 	for _, id := range packs {
-		co.forgetRecut(id)
 		switch ended, e := co.cfg.Warm.Retire(id); {
 		case e == nil:
-			co.mu.Lock()
-			co.mu.merging.gone = append(co.mu.merging.gone, gone{id, ended})
-			co.mu.Unlock()
+			retired = append(retired, sched.Replaced{Pack: id, Ended: ended})
 		case !errors.Is(e, warm.ErrUnknown):
 			err = errors.Join(err, e)
 		}
 	}
+	co.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.Merges.Replaced = append(st.Merges.Replaced, retired...)
+		for _, id := range packs {
+			delete(st.Recut, id)
+		}
+	})
 	return err
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
 	"github.com/aof2/aof/internal/retention"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/segment"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
@@ -25,7 +26,7 @@ import (
 // merger merges packs, on the local disk and in the bucket.
 type merger struct {
 	*core
-	quiet     func(*catalog.Catalog) bool // packs may be merged in the bucket
+	quiet     func(*catalog.Catalog, *sched.State) bool // packs may be merged in the bucket
 	merging   merging
 	leftovers leftovers
 	near      neighbours // follows each decision, under the ledger's mutex
@@ -73,77 +74,41 @@ func (mg *merger) whyLeftOut(pack uint64) error {
 	return m.excluded[pack]
 }
 
-// merges is the merger's state that other goroutines read.
-type merges struct {
-	id       uint64        // of the pack being merged on the local disk, 0 for none
-	from     []uint64      // the packs that it is made of
-	frees    bool          // packs are to be merged, which gives room back
-	alone    bool          // mover.Alone when the merger last checked
-	waiting  int           // packs that are to become one
-	gone     []gone        // packs that were merged and are to be removed
-	forgets  []*Forgetting // the open Forget requests
-	unwanted uint64        // the hot file that keeps a pack from being written again, 0 for none
-}
-
-// gone is a pack that a merged pack has replaced.
-type gone struct {
-	pack  uint64
-	ended <-chan struct{} // closed when the pack has no readers left
-}
-
-// unread returns a replaced pack that has no readers left and so can be removed, or 0.
-func (kp *keeper) unread() uint64 {
-	kp.mu.Lock()
-	defer kp.mu.Unlock()
-	for _, g := range kp.mu.merging.gone {
-		select {
-		case <-g.ended:
-			return g.pack
-		default:
-		}
+// unread returns a replaced pack that has no readers left and so can be removed, or 0. next is closed when the oldest
+// replaced pack can be removed. It is nil if there is no such pack, or if the last removal failed.
+func unread(st *sched.State) (pack uint64, next <-chan struct{}) {
+	replaced := st.Merges.Replaced
+	if len(replaced) > 0 && st.Actions[Remove].Err == nil {
+		next = replaced[0].Ended
 	}
-	return 0
+	if i := slices.IndexFunc(replaced, isUnread); i >= 0 {
+		pack = replaced[i].Pack
+	}
+	return pack, next
 }
 
-// unreadSoon returns a channel that is closed when the oldest replaced pack can be removed. It returns nil if there is
-// no such pack, or if the last removal failed.
-func (kp *keeper) unreadSoon() <-chan struct{} {
-	kp.mu.Lock()
-	defer kp.mu.Unlock()
-	if len(kp.mu.merging.gone) == 0 || kp.mu.errs[Remove] != nil {
-		return nil
+func isUnread(r sched.Replaced) bool {
+	select {
+	case <-r.Ended:
+		return true
+	default:
+		return false
 	}
-	return kp.mu.merging.gone[0].ended
 }
 
 // remove removes the replaced packs that have no readers left, with one sync of their directory.
 func (kp *keeper) remove() error {
 	var packs []uint64
-	kp.mu.Lock()
-	kp.mu.merging.gone = slices.DeleteFunc(kp.mu.merging.gone, func(g gone) bool {
-		select {
-		case <-g.ended:
-			packs = append(packs, g.pack)
-			return true
-		default:
-			return false
-		}
+	kp.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.Merges.Replaced = slices.DeleteFunc(st.Merges.Replaced, func(r sched.Replaced) bool {
+			goes := isUnread(r)
+			if goes {
+				packs = append(packs, r.Pack)
+			}
+			return goes
+		})
 	})
-	kp.mu.Unlock()
 	return kp.cfg.Warm.Remove(packs...)
-}
-
-// mergingID returns the id of the pack being merged on the local disk, or 0.
-func (co *core) mergingID() uint64 {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	return co.mu.merging.id
-}
-
-func (co *core) setMerging(id uint64, from []uint64) {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	co.mu.merging.id, co.mu.merging.from = id, from
 }
 
 // errOvertaken ends an action, such as a merge, because its packs or its room are wanted for something more urgent.
@@ -156,7 +121,7 @@ func (mg *merger) merge() error {
 	k := &mg.merging
 	if f := k.far; mg.farEnds() {
 		k.far = nil
-		defer mg.mover.SetMerging(0)
+		defer mg.endFar()
 		if f.err == nil {
 			f.err = mg.mover.Fenced()
 		}
@@ -177,13 +142,13 @@ func (mg *merger) merge() error {
 		defer mg.giveID()
 		return mg.mergeFar(m, g)
 	}
-	mg.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+	mg.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 		if m.Pack = cat.SkippedPack(); m.Pack == 0 {
 			m.Pack = cat.NextPack()
 		}
+		st.Merges.ID, st.Merges.From = m.Pack, slices.Clone(g.packs) // become sorts them
 	})
-	mg.setMerging(m.Pack, slices.Clone(g.packs)) // become sorts them
-	defer mg.setMerging(0, nil)
+	defer mg.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Merges.ID, st.Merges.From = 0, nil })
 	mg.giveID() // cuts may run during the merge
 	k.next = group{}
 	if m.Pack > packs.MaxID {
@@ -205,12 +170,12 @@ func (mg *merger) become(m *merge.Joiner, g group, w warm.Written, err error) er
 		return errors.Join(err, mg.unmake(m, g))
 	}
 	slices.Sort(g.packs)
-	err = mg.decide(byMerger, func(cat *catalog.Catalog) (catalog.Decision, error) {
-		if mg.isOvertaken(cat, g) {
+	err = mg.decide(byMerger, mg.sched.Deciding(func(cat *catalog.Catalog, st *sched.State) (catalog.Decision, error) {
+		if isOvertaken(cat, st, g) {
 			return nil, errOvertaken
 		}
 		return catalog.Merged{Pack: m.Pack, From: g.packs, Size: w.Size, Checksum: w.Checksum, Hash: w.Hash, Segments: m.Segments, Places: m.Places, Sliced: m.Sliced, Missing: m.Missing}, nil
-	})
+	}))
 	if err != nil {
 		mg.missRipe(g)
 		// A stop or a block is no fault of these packs, so the next attempt is not put off.
@@ -252,8 +217,8 @@ func (mg *merger) unmerged(m *merge.Joiner, g group, err error) error {
 	var damage *read.DamageError
 	k := &mg.merging
 	mg.missRipe(g)
-	mg.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		if errors.Is(err, merge.ErrGone) || mg.isOvertaken(cat, g) {
+	mg.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		if errors.Is(err, merge.ErrGone) || isOvertaken(cat, st, g) {
 			err = errOvertaken
 		}
 	})
@@ -263,11 +228,11 @@ func (mg *merger) unmerged(m *merge.Joiner, g group, err error) error {
 	case errors.Is(err, errStopped):
 		return err
 	case errors.Is(err, errOvertaken):
-		mg.mu.Lock()
-		mg.mu.errs[Cut], mg.mu.failed[Cut] = nil, 0 // there is room again
-		mg.mu.Unlock()
+		mg.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+			st.ClearFailure(Cut) // there is room again
+			k.wait = cat.Shaped() + 2
+		})
 		mg.cfg.Journal.FilesMayBeFree()
-		mg.cfg.Ledger.Read(func(cat *catalog.Catalog) { k.wait = cat.Shaped() + 2 })
 		k.until = time.Now().Add(time.Minute)
 		return err
 	case m.Parted != 0:
@@ -372,19 +337,17 @@ func newJoiner(c *merger, g group) *merge.Joiner {
 // overtakes returns an error that ends a merge if one of its packs is gone, or if a cut finds no room and no pack can
 // be evicted for it. The merger then chooses again.
 func (mg *merger) overtakes(g group) (err error) {
-	cut := mg.LastError(Cut)
-	starved := !g.frees && errors.Is(cut, fsys.ErrNoSpace)
-	stuck := mg.LastError(Evict) != nil
-	mg.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+	mg.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		starved := !g.frees && st.NoSpace(Cut)
 		if starved {
-			evict, _ := mg.mover.Outlook(cat)
-			starved = evict == 0 || stuck
+			evict, _ := mg.mover.Outlook(cat, st)
+			starved = evict == 0 || st.Actions[Evict].Err != nil
 		}
 		switch {
-		case mg.isOvertaken(cat, g):
+		case isOvertaken(cat, st, g):
 			err = fmt.Errorf("%w: a pack has gone, or is needed on the disk", errOvertaken)
 		case starved:
-			err = fmt.Errorf("%w: a journal file must be compressed first: %w", errOvertaken, cut)
+			err = fmt.Errorf("%w: a journal file must be compressed first: %w", errOvertaken, st.Actions[Cut].Err)
 		}
 	})
 	return err

@@ -40,7 +40,7 @@ func TestAMergeWaitsForTheFileThatHadItsName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newPacked(t, memfs.New(1), 3)
 		const id = 4
-		s.c.setMerging(id, nil)
+		s.c.st().Merges.ID = id
 		if err := s.c.cut(id); err != nil {
 			t.Fatal(err)
 		}

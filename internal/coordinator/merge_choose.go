@@ -6,6 +6,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // addMerge adds the next merge, if any, to s. seen is the journal's count of changes. Unless there are many packs,
@@ -15,10 +16,8 @@ func (mg *merger) addMerge(s *State, seen uint64) {
 	s.MergeFrees, m.defers = false, false
 	if isPast(m.until) {
 		mg.retryMerges()
-		mg.mu.Lock()
-		mg.mu.failed[Merge] = 0 // though nothing has changed
-		mg.mu.Unlock()
-		s.Failed[Merge] = false
+		s.Failed[Merge] = false // though nothing has changed
+		mg.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Actions[Merge].FailedAt = 0 })
 	}
 	many := false
 	mg.cfg.Ledger.Read(func(cat *catalog.Catalog) { many = cat.PackCount() > manyMore*mg.cfg.Merge.From })
@@ -31,8 +30,12 @@ func (mg *merger) addMerge(s *State, seen uint64) {
 	if mg.cfg.HotOnly || mg.cfg.Journal.Err() != nil {
 		return // after a journal error, no more decisions are accepted
 	}
-	mg.lookWhetherShort()
-	mg.chooseForgotten()
+	var forgets []*sched.Forget
+	mg.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		mg.lookWhetherShort(st)
+		forgets = slices.Clone(st.Forgets)
+	})
+	mg.chooseForgotten(forgets)
 	if g := mg.chooseForRoom(); len(g.packs) > 0 && !m.next.ripe {
 		m.next = g
 	} else if mg.chooseRipe(); !m.next.ripe {
@@ -48,14 +51,14 @@ func (mg *merger) addMerge(s *State, seen uint64) {
 	case len(m.next.packs) > 0 && mg.isReady():
 		s.ToMerge, s.MergeFrees = m.next.packs[0], m.next.frees
 	}
-	mg.mu.Lock()
-	defer mg.mu.Unlock()
-	mg.mu.merging.frees = s.ToMerge != 0 && s.MergeFrees && !s.Failed[Merge]
-	if mg.mu.merging.waiting = waiting; waiting == 0 {
-		m.due.Leave(theGroup)
-		return
-	}
-	m.due.Due(theGroup)
+	mg.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.Merges.Frees, st.Merges.Waiting = s.ToMerge != 0 && s.MergeFrees && !s.Failed[Merge], waiting
+		if waiting == 0 {
+			m.due.Leave(theGroup)
+		} else {
+			m.due.Due(theGroup)
+		}
+	})
 }
 
 // chooseMerge chooses packs to merge anew if something relevant has changed: packs were added, removed, uploaded or
@@ -64,8 +67,8 @@ func (mg *merger) addMerge(s *State, seen uint64) {
 func (mg *merger) chooseMerge() {
 	m, near := &mg.merging, &mg.near
 	anew, roomier := false, mg.roomier(false)
-	mg.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		quiet := mg.quiet(cat)
+	mg.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		quiet := mg.quiet(cat, st)
 		at := cat.Shaped() + 1
 		if anew = at >= m.wait && (at != m.seen || quiet != m.quiet || near.went != m.went || roomier); !anew {
 			return

@@ -11,6 +11,7 @@ import (
 	"github.com/aof2/aof/internal/pace"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/segment"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
@@ -56,13 +57,13 @@ func (f *far) ended() bool {
 // mergeFar begins to merge packs in the bucket. It first decides that the new object may exist.
 func (mg *merger) mergeFar(m *merge.Joiner, g group) error {
 	f := &far{g: g, m: m, warm: mg.cfg.Warm, done: make(chan struct{})}
-	err := mg.decide(byMerger, func(cat *catalog.Catalog) (catalog.Decision, error) {
+	err := mg.decide(byMerger, mg.sched.Deciding(func(cat *catalog.Catalog, st *sched.State) (catalog.Decision, error) {
 		m.Pack, f.claim = cat.NextPack(), cat.Claim()
-		mg.mover.SetMerging(m.Pack)
+		st.Merges.InBucket = m.Pack
 		return catalog.Merging{Pack: m.Pack}, nil
-	})
+	}))
 	if err != nil {
-		if mg.mover.SetMerging(0); !isBlocked(err) {
+		if mg.endFar(); !isBlocked(err) {
 			mg.merging.next = group{}
 			mg.missRipe(g)
 			mg.putOff()
@@ -83,7 +84,18 @@ func (mg *merger) mergeFar(m *merge.Joiner, g group) error {
 
 // farEnds reports whether the merge in the bucket is to be decided or given up.
 func (mg *merger) farEnds() bool {
-	return mg.merging.far.ends(mg.mover.Fenced(), mg.mover.BucketConfirmed)
+	return mg.merging.far.ends(mg.mover.Fenced(), mg.bucketConfirmed)
+}
+
+// endFar notes that no merge runs in the bucket, so that the object of a failed one may be erased.
+func (mg *merger) endFar() {
+	mg.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Merges.InBucket = 0 })
+}
+
+// bucketConfirmed is Mover.BucketConfirmed for callers that do not hold the lock.
+func (mg *merger) bucketConfirmed() (is bool) {
+	mg.sched.Update(func(_ *catalog.Catalog, st *sched.State) { is = mg.mover.BucketConfirmed(st) })
+	return is
 }
 
 // ends reports whether a merge is to be decided or given up. Another store that has claimed the bucket may erase the
@@ -95,14 +107,14 @@ func (f *far) ends(fenced error, confirmed func() bool) bool {
 
 // isOvertaken reports whether a pack of the group is gone. For a merge in the bucket, it also reports whether a pack is
 // wanted on the local disk.
-func (co *core) isOvertaken(cat *catalog.Catalog, g group) bool {
+func isOvertaken(cat *catalog.Catalog, st *sched.State, g group) bool {
 	return slices.ContainsFunc(g.packs, func(p uint64) bool {
 		at := cat.Location(p)
 		if !g.far {
 			_, known := cat.PackFile(p)
 			return !known || at.Evicted
 		}
-		return !at.Uploaded || !at.Evicted && !g.ripe && !g.tight || co.mover.IsWanted(p)
+		return !at.Uploaded || !at.Evicted && !g.ripe && !g.tight || st.IsWished(p)
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/mover"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 )
 
@@ -47,13 +48,13 @@ func manyAway(tb testing.TB, packs uint64) *Coordinator {
 	}
 	c := benched(tb, cat)
 	c.mover = newMover(c.core, &mover.Bucket{Packs: &cold.Tier{}})
-	c.quiet = func(cat *catalog.Catalog) bool {
+	c.quiet = func(cat *catalog.Catalog, _ *sched.State) bool {
 		_, waits := cat.NextToUpload()
 		return !waits && c.mover.Bucket != nil
 	}
-	for k := range c.mu.failed { // or something else would come first
-		if ActionKind(k) != Merge {
-			c.mu.failed[k] = 1
+	for k := range kinds { // or something else would come first
+		if k != Merge {
+			c.fail(k, nil, 0)
 		}
 	}
 	return c
@@ -192,8 +193,8 @@ func TestWhatNeverHasRoomIsMergedInTheBucket(t *testing.T) {
 		if len(g.packs) != 1 || !g.far {
 			t.Fatalf("%+v is merged", g)
 		}
-		h.read(func(cat *catalog.Catalog) {
-			if h.c.isOvertaken(cat, g) {
+		h.c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+			if isOvertaken(cat, st, g) {
 				t.Errorf("%+v is given up", g)
 			}
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
@@ -70,13 +71,13 @@ func TestPacksAreNotMergedAcrossAFileThatIsNotCut(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.c.mu.uncut[2] = uncutFile{why: uncutEver} // as if something in it did not verify
+	s.c.st().Uncut[2] = sched.Uncut{Err: memfs.ErrIO, Final: true} // as if something in it did not verify
 	s.c.cfg.Merge = MergeOften{1, 1}
 	s.settle()
 	if ids := s.packIDs(); !slices.Equal(ids, []uint64{1, 4}) {
 		t.Errorf("packs %v", ids)
 	}
-	delete(s.c.mu.uncut, 2)
+	delete(s.c.st().Uncut, 2)
 	s.settle()
 	s.same("with all of it cut")
 	s.chained("with all of it cut")

@@ -35,7 +35,7 @@ func newPacked(t *testing.T, mem *memfs.Mem, packs int) *tidal {
 func (s *tidal) mergeThese(packs ...uint64) error {
 	s.c.merging.next = group{packs: packs}
 	err := s.c.act(Action{Kind: Merge, Pack: packs[0]})
-	for pack := s.c.unread(); err == nil && pack != 0; pack = s.c.unread() {
+	for pack, _ := unread(s.c.st()); err == nil && pack != 0; pack, _ = unread(s.c.st()) {
 		err = s.c.act(Action{Kind: Remove, Pack: pack})
 	}
 	return err

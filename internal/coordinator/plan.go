@@ -1,5 +1,7 @@
 package coordinator
 
+import "github.com/aof2/aof/internal/sched"
+
 // Action is something the coordinator can do next.
 type Action struct {
 	Kind ActionKind
@@ -8,25 +10,25 @@ type Action struct {
 }
 
 // ActionKind names an Action.
-type ActionKind uint8
+type ActionKind = sched.ActionKind
 
 // The kinds of action.
 const (
-	Sleep    ActionKind = iota // do nothing until something changes
-	Activate                   // the first append of this life waits
-	Prepare                    // appends will soon need another file
-	Seal                       // a file is complete
-	Retain                     // streams may hold more than their limits allow
-	Recycle                    // a file has no live records, or they are in a pack too and room is short
-	Drop                       // a pack holds nothing that is needed
-	Remove                     // a merged pack has replaced a pack, which has no readers left
-	Release                    // the files that are kept for appends are to be removed
-	Evict                      // a pack is in the bucket too, and its room is needed for another
-	Cut                        // a sealed file is in no pack yet, or its pack has no intact copy
-	Roll                       // only ending the open file can free room
-	Snapshot                   // many decisions follow the last snapshot, or a dead file waits for a new one
-	Merge                      // packs have become many and small, or half of one is dead
-	kinds
+	Sleep    = sched.Sleep
+	Activate = sched.Activate
+	Prepare  = sched.Prepare
+	Seal     = sched.Seal
+	Retain   = sched.Retain
+	Recycle  = sched.Recycle
+	Drop     = sched.Drop
+	Remove   = sched.Remove
+	Release  = sched.Release
+	Evict    = sched.Evict
+	Cut      = sched.Cut
+	Roll     = sched.Roll
+	Snapshot = sched.Snapshot
+	Merge    = sched.Merge
+	kinds    = sched.ActionKinds
 )
 
 // State is all that the next action depends on.
@@ -67,6 +69,8 @@ type State struct {
 	StaleNames bool        // a snapshot may still hold names that Forget has to remove, or is damaged
 	Streams    int         // live streams, which determine the cost of a snapshot
 	Failed     [kinds]bool // actions that have failed since the last change
+	Blocked    [kinds]bool // those of them that the journal has only blocked
+	Held       bool        // another worker's running action holds room until it ends
 }
 
 // snapshotEvery is how many decisions may gather after a snapshot. A catalog with many streams is written more rarely,

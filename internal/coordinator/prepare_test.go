@@ -17,9 +17,9 @@ func TestAFileIsPreparedAgainOnceOneWasGivenUp(t *testing.T) {
 	for range 2 {
 		s.c.do(Action{Kind: Snapshot}, s.j.Changed().At())
 	}
-	s.c.mu.errs[Prepare], s.c.mu.failed[Prepare] = memfs.ErrIO, s.j.Changed().At()+1
+	s.c.fail(Prepare, memfs.ErrIO, s.j.Changed().At())
 	s.c.do(Action{Kind: Recycle, File: 1}, s.j.Changed().At())
-	if err := s.c.LastError(Prepare); err != nil || s.c.mu.failed[Prepare] != 0 || s.c.state(everything, s.j.Changed().At()).Full {
+	if err := s.c.LastError(Prepare); err != nil || s.c.st().Actions[Prepare].FailedAt != 0 || s.c.state(everything, s.j.Changed().At()).Full {
 		t.Errorf("still full: %v", err)
 	}
 }
@@ -68,9 +68,9 @@ func TestAFileIsPreparedAgainOnceFreeOnesWereRemoved(t *testing.T) {
 func TestACutIsTriedAgainBehindASnapshot(t *testing.T) {
 	s := newTidal(t, memfs.New(1), 2)
 	seen := s.j.Changed().At()
-	s.c.mu.errs[Cut], s.c.mu.failed[Cut] = fsys.ErrNoSpace, seen+1
+	s.c.fail(Cut, fsys.ErrNoSpace, seen)
 	s.c.do(Action{Kind: Snapshot}, seen)
-	if s.c.failures(s.j.Changed().At())[Cut] {
+	if failed, _ := failures(s.c.st(), s.j.Changed().At()); failed[Cut] {
 		t.Error("nobody cuts")
 	}
 }

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/metric"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // Queues is the state of the queues of background work.
@@ -14,15 +15,16 @@ type Queues struct {
 func (c *Coordinator) Queues() (q Queues) {
 	q.Prepare, q.Seal = c.cfg.Journal.Queues()
 	due := &c.dues
-	c.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+	var hydrating func() metric.Waits
+	c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 		b := BacklogOf(cat, c.cfg.HotOnly, c.mover.Bucket != nil)
 		b.Erase -= c.mover.Awaits(cat)
 		q.Cut, q.Upload, q.Erase = due.cut.Waits(b.Cut, b.NextCut), due.upload.Waits(b.Upload, b.NextUpload), due.erase.Waits(b.Erase, b.NextErase)
+		q.Merge, hydrating = c.merging.due.Waits(st.Merges.Waiting, theGroup), c.mover.Hydrating(st)
 	})
-	c.mu.Lock()
-	q.Merge = c.merging.due.Waits(c.mu.merging.waiting, theGroup)
-	c.mu.Unlock()
-	q.Hydrate = c.mover.Hydrating()
+	if c.mover.Bucket != nil {
+		q.Hydrate = hydrating()
+	}
 	return q
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/mark"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // Reclaims reports whether work is pending that frees the room of dead records: sealing complete files, recycling dead
@@ -36,30 +37,23 @@ func (c *Coordinator) Reclaimed() *mark.Mark { return &c.reclaimed }
 
 // holdsRoom reports whether another worker's running action holds room until it ends. The sealer holds its file open.
 // The cutter or the merger may be reading a file or packs that are no longer needed.
-func (c *Coordinator) holdsRoom() (holds bool) {
-	c.mu.Lock()
-	sealing, file, from := c.mu.sealing, c.mu.cutting, c.mu.merging.from
-	c.mu.Unlock()
-	c.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		f, _ := cat.File(file)
-		holds = sealing || file != 0 && f.LiveRuns == 0 || slices.ContainsFunc(from, func(id uint64) bool {
-			_, there := cat.PackFile(id)
-			return !there || cat.Weight(id).LiveSegments == 0
-		})
+func holdsRoom(cat *catalog.Catalog, st *sched.State) bool {
+	if f, _ := cat.File(st.Cutting); st.Sealing || st.Cutting != 0 && f.LiveRuns == 0 {
+		return true
+	}
+	return slices.ContainsFunc(st.Merges.From, func(id uint64) bool {
+		_, there := cat.PackFile(id)
+		return !there || cat.Weight(id).LiveSegments == 0
 	})
-	return holds
 }
 
-// noteReclaimed advances Reclaimed to seen if s shows nothing dead left to remove. held is the result of holdsRoom from
-// before s was gathered: an action that ended in between may have left work that s does not show. An action that waits
-// for a file to be prepared does not count as failed.
-func (c *Coordinator) noteReclaimed(s State, seen uint64, held bool) {
-	c.mu.Lock()
-	for k, failed := range s.Failed {
-		s.Failed[k] = failed && !isBlocked(c.mu.errs[k])
+// noteReclaimed advances Reclaimed to seen if s shows nothing dead left to remove. An action that waits for a file to
+// be prepared does not count as failed.
+func (c *Coordinator) noteReclaimed(s State, seen uint64) {
+	for k, blocked := range s.Blocked {
+		s.Failed[k] = s.Failed[k] && !blocked
 	}
-	c.mu.Unlock()
-	if !Reclaims(s) && !held {
+	if !Reclaims(s) && !s.Held {
 		c.reclaimed.Advance(seen)
 	}
 }

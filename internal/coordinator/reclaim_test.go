@@ -18,7 +18,7 @@ func TestReclaimWaitsForAMergeOfPacksThatHaveGone(t *testing.T) {
 	reclaimed := func() bool {
 		s.j.FilesMayBeFree()
 		seen := s.j.Changed().At()
-		s.c.noteReclaimed(State{}, seen, s.c.holdsRoom())
+		s.c.noteReclaimed(State{Held: s.c.state(workers[0].does, seen).Held}, seen)
 		return s.c.Reclaimed().At() >= seen
 	}
 	s.mem.SetHook(func(op *memfs.Op) error {

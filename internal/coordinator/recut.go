@@ -9,6 +9,7 @@ import (
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
@@ -17,12 +18,12 @@ import (
 // its room is needed.
 
 // toRecut returns a pack to cut again that was not tried in this life, or 0.
-func (ct *cutter) toRecut(cat *catalog.Catalog) uint64 {
+func (ct *cutter) toRecut(cat *catalog.Catalog, st *sched.State) uint64 {
 	if ct.cfg.HotOnly {
 		return 0
 	}
 	for _, pack := range ct.cfg.Warm.Doubted() {
-		if f, _ := cat.PackFile(pack); !f.Evicted && ct.canRecut(cat, pack, f) && !ct.mover.MayFetch(pack, f) {
+		if f, _ := cat.PackFile(pack); !f.Evicted && st.CanRecut(cat, pack, f) && !ct.mover.MayFetch(st, pack, f) {
 			return pack
 		}
 	}
@@ -30,7 +31,7 @@ func (ct *cutter) toRecut(cat *catalog.Catalog) uint64 {
 		return 0
 	}
 	for _, pack := range ct.mover.Bucket.Packs.Doubted() {
-		if f, _ := cat.PackFile(pack); f.Evicted && ct.canRecut(cat, pack, f) {
+		if f, _ := cat.PackFile(pack); f.Evicted && st.CanRecut(cat, pack, f) {
 			return pack
 		}
 	}
@@ -40,18 +41,10 @@ func (ct *cutter) toRecut(cat *catalog.Catalog) uint64 {
 // Recuts reports whether a pack is being made again, or is due to be, from its hot file or from its own readable
 // records.
 func (c *Coordinator) Recuts() (due bool) {
-	c.cfg.Ledger.Read(func(cat *catalog.Catalog) { due = c.toRecut(cat) != 0 || !c.cfg.HotOnly && c.toRefill(cat) != 0 })
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return due || c.mu.mending
-}
-
-// canRecut reports whether a pack is still needed, its hot file exists, and it was not cut again in this life.
-func (co *core) canRecut(cat *catalog.Catalog, pack uint64, f catalog.PackFile) bool {
-	hot, there := cat.File(f.File)
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	return f.Needed && there && hot.Pack == pack && !co.mu.recut[pack]
+	c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		due = st.Mending || c.toRecut(cat, st) != 0 || !c.cfg.HotOnly && c.toRefill(cat, st) != 0
+	})
+	return due
 }
 
 // cutFor cuts a file, or cuts a pack again. The pack is made from its hot file or, if that is damaged too, from the
@@ -93,29 +86,21 @@ func (ct *cutter) mendsAlone(pack uint64) (bool, error) {
 		ct.mendLater(p.File, pack, err)
 		return false, err
 	}
-	ct.forgetRefill(pack)
+	// The pack may be made again should it be damaged once more.
+	ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) { delete(st.Refilled, pack) })
 	ct.mover.IsBack(pack)
 	detail := fmt.Sprintf("pack %d was damaged, and was repaired without a loss", pack)
 	ct.event(Event{Action: Action{Kind: Cut, File: p.File, Pack: pack}, Detail: detail})
 	return true, ct.mover.RemoveIfGivenUp(pack)
 }
 
-// forgetRefill lets a pack be made again should it be damaged once more.
-func (co *core) forgetRefill(pack uint64) {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	delete(co.mu.refills, pack)
-}
-
 // refills reports whether a pack is to be made again from its readable records. It also returns the pack's hot file, or
 // nil if the file is gone or not needed.
 func (ct *cutter) refills(pack uint64) (f *journal.File, is bool) {
 	hot := uint64(0)
-	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		is = ct.toRefill(cat) == pack
-		ct.mu.Lock()
-		defer ct.mu.Unlock()
-		if is && ct.mu.recut[pack] && cat.Weight(pack).Hot { // other files may be recycled at any moment
+	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		is = ct.toRefill(cat, st) == pack
+		if is && st.Recut[pack] && cat.Weight(pack).Hot { // other files may be recycled at any moment
 			p, _ := cat.PackFile(pack)
 			hot = p.File
 		}
@@ -139,8 +124,8 @@ func (ct *cutter) cutAgain(pack uint64) error {
 	if f == nil {
 		return nil
 	}
-	ct.mover.SetRecut(pack)
-	defer ct.mover.SetRecut(0)
+	ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Recutting = pack })
+	defer ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Recutting = 0 })
 	if r := ct.cfg.WarmRoom; r != nil {
 		if err := r.Admit(p.Size, 0); err != nil {
 			return fmt.Errorf("compress %s again: %w", f.Name(), err)
@@ -165,11 +150,9 @@ func (ct *cutter) cutAgain(pack uint64) error {
 	}
 	// The pack is being fetched right now, and the fetched copy may be damaged too.
 	fetched := errors.Is(err, fs.ErrExist) || errors.Is(err, warm.ErrUnknown)
-	ct.mu.Lock()
-	ct.mu.recut[pack] = !errors.Is(err, fsys.ErrNoSpace) && !errors.Is(err, errStopped) && !fetched
-	ct.mu.Unlock()
 	needed := false
-	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		st.Recut[pack] = !errors.Is(err, fsys.ErrNoSpace) && !errors.Is(err, errStopped) && !fetched
 		now, _ := cat.PackFile(pack)
 		_, there := cat.File(p.File)
 		needed = now.Needed && there

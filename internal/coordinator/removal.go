@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	"github.com/aof2/aof/internal/catalog"
-	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/mover"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
@@ -35,9 +35,9 @@ func (kp *keeper) recycle(file uint64) error {
 	var streams []uint32
 	var far uint64 // the file's pack, if its object is the only other copy
 	var old bool   // see recycles
-	kp.cfg.Ledger.Read(func(cat *catalog.Catalog) {
+	kp.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 		last, old = cat.LastRuns(file), kp.isOld(cat, file)
-		_, far = kp.mover.JudgeFile(cat, file)
+		_, far = kp.mover.JudgeFile(cat, st, file)
 		f, _ := cat.File(file)
 		for _, r := range f.Runs {
 			streams = append(streams, r.Ordinal)
@@ -49,8 +49,8 @@ func (kp *keeper) recycle(file uint64) error {
 			states[r.Ordinal] = catalog.State{Ordinal: r.Ordinal, Last: r.Last, State: state}
 		}
 	}
-	err := kp.decide(byKeeper, func(cat *catalog.Catalog) (catalog.Decision, error) {
-		if v, _ := kp.mover.JudgeFile(cat, file); v != mover.Spare {
+	err := kp.decide(byKeeper, kp.sched.Deciding(func(cat *catalog.Catalog, st *sched.State) (catalog.Decision, error) {
+		if v, _ := kp.mover.JudgeFile(cat, st, file); v != mover.Spare {
 			return nil, mover.ErrNeeded
 		}
 		d := catalog.Recycled{File: file}
@@ -60,14 +60,14 @@ func (kp *keeper) recycle(file uint64) error {
 			}
 		}
 		return d, nil
-	})
+	}))
 	if errors.Is(err, mover.ErrNeeded) {
 		return nil
 	}
 	if far != 0 && err == nil {
-		kp.mover.AskAhead(func(cat *catalog.Catalog) uint64 {
+		kp.mover.AskAhead(func(cat *catalog.Catalog, st *sched.State) uint64 {
 			next, _ := cat.OldestPacked()
-			_, pack := kp.mover.JudgeFile(cat, next)
+			_, pack := kp.mover.JudgeFile(cat, st, next)
 			return pack
 		})
 	}
@@ -81,12 +81,12 @@ func (kp *keeper) recycle(file uint64) error {
 // evict decides that an uploaded pack is evicted, and removes its file once the decision is durable. Readers of the
 // pack continue in the object.
 func (kp *keeper) evict(pack uint64) error {
-	err := kp.decide(byKeeper, func(cat *catalog.Catalog) (catalog.Decision, error) {
-		if kp.mover.Judge(cat.Location(pack), pack) != mover.Spare {
+	err := kp.decide(byKeeper, kp.sched.Deciding(func(cat *catalog.Catalog, st *sched.State) (catalog.Decision, error) {
+		if kp.mover.Judge(st, cat.Location(pack), pack) != mover.Spare {
 			return nil, mover.ErrNeeded
 		}
 		return catalog.Evicted{Pack: pack}, nil
-	})
+	}))
 	if errors.Is(err, mover.ErrNeeded) {
 		return nil
 	}
@@ -96,8 +96,11 @@ func (kp *keeper) evict(pack uint64) error {
 	if err := kp.cfg.Warm.Drop(pack); err != nil && !errors.Is(err, warm.ErrUnknown) {
 		return err
 	}
-	if errors.Is(kp.LastError(Cut), fsys.ErrNoSpace) {
-		kp.mover.AskAhead(func(cat *catalog.Catalog) uint64 { next, _ := kp.mover.Outlook(cat); return next })
+	if kp.sched.Status().NoSpace(Cut) {
+		kp.mover.AskAhead(func(cat *catalog.Catalog, st *sched.State) uint64 {
+			next, _ := kp.mover.Outlook(cat, st)
+			return next
+		})
 	}
 	kp.event(Event{Action: Action{Kind: Evict, Pack: pack}, Detail: fmt.Sprintf("pack %d is in the bucket only", pack)})
 	return nil
@@ -121,7 +124,7 @@ func (kp *keeper) drop() error {
 	}
 	var here []uint64 // the dropped packs that have a file on this disk
 	for _, pack := range dropped {
-		kp.forgetRecut(pack)
+		kp.sched.Update(func(_ *catalog.Catalog, st *sched.State) { delete(st.Recut, pack) })
 		ended, err := kp.cfg.Warm.Retire(pack)
 		if errors.Is(err, warm.ErrUnknown) { // the pack may be in the bucket only
 			continue

@@ -1,13 +1,12 @@
 package coordinator
 
 import (
-	"errors"
 	"math"
 	"slices"
 
 	"github.com/aof2/aof/internal/catalog"
-	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // Trimmed records beside live ones free their room only when their pack is written again, and for a while both packs
@@ -71,21 +70,17 @@ func (co *core) isTooLarge(g group) bool {
 
 // lookWhetherShort checks whether a cut finds no room and only merging can make some. Then packs are joined in the
 // spare room, which no cut needs, because few packs take less room than many.
-func (mg *merger) lookWhetherShort() {
+func (mg *merger) lookWhetherShort(st *sched.State) {
 	m := &mg.merging
-	was, alone := m.short, mg.mover.Alone()
-	mg.mu.Lock()
-	mg.mu.merging.alone = alone
-	mg.mu.Unlock()
-	m.short = alone && errors.Is(mg.LastError(Cut), fsys.ErrNoSpace)
-	if m.short && !was {
+	was, alone := m.short, mg.mover.Bucket == nil || st.CutOff()
+	st.Merges.Alone = alone
+	if m.short = alone && st.NoSpace(Cut); m.short && !was {
 		m.seen = 0
-		mg.cfg.Ledger.Read(func(*catalog.Catalog) { mg.near.retry(false) })
+		mg.near.retry(false)
 	}
 	had := m.without
 	if m.without = alone && mg.mover.Bucket != nil && (m.short || had); m.without && !had {
-		m.seen = 0
-		mg.cfg.Ledger.Read(func(*catalog.Catalog) { mg.near.on = false }) // all packs are reconsidered
+		m.seen, mg.near.on = 0, false // all packs are reconsidered
 	}
 }
 

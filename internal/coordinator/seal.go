@@ -5,6 +5,7 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/pace"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // sealer seals complete files.
@@ -47,9 +48,7 @@ func (sl *sealer) seal() error {
 }
 
 func (sl *sealer) setSealing(is bool) {
-	sl.mu.Lock()
-	defer sl.mu.Unlock()
-	sl.mu.sealing = is
+	sl.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Sealing = is })
 }
 
 // carried returns the digest state of a stream that was saved when its file was recycled.

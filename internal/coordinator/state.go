@@ -1,81 +1,84 @@
 package coordinator
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/aof2/aof/internal/catalog"
-	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/mover"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // state gathers the input for a worker's plan. seen is the journal's count of changes. For the keeper it also gathers
 // the work of other workers, because the keeper has to know whether that work may free room.
+//
+// The catalog and the scheduling state are read in one critical section. Whether there is room may need a system call,
+// so it is asked outside: before, for a pack to be hydrated, and afterwards for the file or merge that was chosen.
 func (c *Coordinator) state(does set, seen uint64) State {
 	wants := c.cfg.Journal.Supply.Wants()
-	s := State{WantsActivation: wants.Activate, WantsFile: wants.Prepare, Decides: wants.Decides, Rolling: wants.Rolling, Failed: c.failures(seen)}
+	s := State{WantsActivation: wants.Activate, WantsFile: wants.Prepare, Decides: wants.Decides, Rolling: wants.Rolling}
 	keeps := does.has(Recycle)
-	if keeps {
-		s.ToRemove = c.unread() // even if no more decisions are accepted
-	}
-	if wants.Tidying && !keeps || c.cfg.Journal.Err() != nil {
-		return s // the keeper is still tidying, or no more decisions are accepted
-	}
-	if keeps || does.has(Retain) {
-		c.cfg.Ledger.Read(func(cat *catalog.Catalog) { s.Due = c.retention.Due(cat, wants.Active) })
-	}
-	if does.has(Retain) {
-		c.overdue = s.Due
-	}
-	if !wants.Active {
-		if does.has(Merge) {
-			c.rouseForRipe()
+	halted := wants.Tidying && !keeps || c.cfg.Journal.Err() != nil // the keeper is tidying, or the journal has failed
+	decides := wants.Active && !halted
+	wanted := c.sched.Status().Wants.Size
+	short := keeps && decides && wanted > 0 && c.mover.Fits(wanted) != nil
+	c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		if s.Failed, s.Blocked = failures(st, seen); keeps {
+			s.ToRemove, c.nextUnread = unread(st) // even if no more decisions are accepted
+			s.Held = holdsRoom(cat, st)
 		}
-		return s // nothing is decided yet
-	}
-	if f := c.cfg.Journal.Sealer.Rolled(); f != nil {
-		s.Rolled = f.ID
-	}
-	if does&^(1<<Seal|1<<Retain) == 0 {
-		return s
-	}
-	wanted := int64(0)
-	if keeps {
-		wanted = c.mover.WantsRoom()
-	}
-	short := wanted > 0 && c.mover.Fits(wanted) != nil
-	c.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		c.files(cat, &s)
-		// A running merge may want the next id.
-		if s.ToRecut = c.toRecut(cat); s.ToRecut == 0 && !c.cfg.HotOnly && c.mergingID() == 0 {
-			s.ToRecut = c.toRefill(cat)
+		if !halted && (keeps || does.has(Retain)) {
+			s.Due = c.retention.Due(cat, wants.Active)
 		}
-		if keeps {
-			c.gatherCatalog(cat, &s, short)
+		if decides {
+			c.gatherFiles(cat, st, &s, does)
+		}
+		if decides && keeps {
+			c.gatherCatalog(cat, st, &s, short)
+			c.gatherWorkers(st, &s, seen)
 		}
 	})
-	if keeps {
-		c.gatherWorkers(&s, seen)
+	if !halted && does.has(Retain) {
+		c.overdue = s.Due
+	}
+	if decides && keeps {
+		s.Pressed = s.Packed != 0 && (s.Pressed || c.cfg.Journal.Room.Pressed(s.Spare))
 		c.skipUnconfirmed(&s)
 	}
-	if does.has(Merge) {
+	if decides && does.has(Merge) {
 		c.addMerge(&s, seen)
+	} else if !halted && does.has(Merge) {
+		c.rouseForRipe()
 	}
 	return s
 }
 
+// gatherFiles gathers the files to seal, and for the workers that need them the files and packs to cut or recycle.
+func (c *Coordinator) gatherFiles(cat *catalog.Catalog, st *sched.State, s *State, does set) {
+	if f := c.cfg.Journal.Sealer.Rolled(); f != nil {
+		s.Rolled = f.ID
+	}
+	if does&^(1<<Seal|1<<Retain) == 0 {
+		return
+	}
+	c.files(cat, st, s)
+	// A running merge may want the next id.
+	if s.ToRecut = c.toRecut(cat, st); s.ToRecut == 0 && !c.cfg.HotOnly && st.Merges.ID == 0 {
+		s.ToRecut = c.toRefill(cat, st)
+	}
+}
+
 // gatherCatalog gathers the facts of the catalog that only the keeper needs. short means that a pack to be hydrated
 // finds no room.
-func (kp *keeper) gatherCatalog(cat *catalog.Catalog, s *State, short bool) {
+func (kp *keeper) gatherCatalog(cat *catalog.Catalog, st *sched.State, s *State, short bool) {
 	s.Behind, s.Streams, s.Folded, s.LastFile = cat.LastSeq(), cat.Len(), cat.Folded(), cat.LastFile()
 	s.DeadPack, _ = cat.DeadPack()
 	if f, _ := cat.File(s.Packed); cat.PackedCount() > keptBeside {
 		s.Spare = kp.mover.Bucket == nil || cat.Location(f.Pack).Uploaded // until then the file is the second copy
 	}
-	s.EvictForCut, s.Moving = kp.mover.Outlook(cat)
-	s.ToEvict = kp.mover.ToEvict(cat, short)
-	s.Pressed = s.Pressed || kp.mover.FileOutstays(cat, s.Packed)
-	if file := kp.unwantedFile(cat, s.Packed); file != 0 && !s.Pressed {
+	s.EvictForCut, s.Moving = kp.mover.Outlook(cat, st)
+	s.ToEvict = kp.mover.ToEvict(cat, st, short)
+	s.Pressed = s.Pressed || kp.mover.FileOutstays(cat, st, s.Packed)
+	if file := kp.unwantedFile(cat, st, s.Packed); file != 0 && !s.Pressed {
 		s.Packed, s.Pressed = file, true
 	}
 	kp.clearFiles(cat)
@@ -83,18 +86,14 @@ func (kp *keeper) gatherCatalog(cat *catalog.Catalog, s *State, short bool) {
 
 // gatherWorkers gathers what the keeper needs to know about the journal, the snapshots, and the errors of other
 // workers.
-func (kp *keeper) gatherWorkers(s *State, seen uint64) {
-	j := kp.cfg.Journal
-	s.OpenYields, s.ToRelease = j.OpenYields(), kp.release.Load() && seen >= kp.reclaimAt.Load()
-	s.Pressed = s.Packed != 0 && (s.Pressed || j.Room.Pressed(s.Spare))
-	alone := kp.mover.Bucket != nil && !kp.cfg.HotOnly && kp.mover.Alone()
-	kp.mu.Lock()
-	defer kp.mu.Unlock()
-	s.Full = kp.mu.errs[Prepare] != nil
-	s.PacksFull = errors.Is(kp.mu.errs[Cut], fsys.ErrNoSpace)
+func (kp *keeper) gatherWorkers(st *sched.State, s *State, seen uint64) {
+	s.OpenYields, s.ToRelease = kp.cfg.Journal.OpenYields(), kp.release.Load() && seen >= kp.reclaimAt.Load()
+	alone := kp.mover.Bucket != nil && !kp.cfg.HotOnly && st.CutOff()
+	s.Full = st.Actions[Prepare].Err != nil
+	s.PacksFull = st.NoSpace(Cut)
 	kp.awaitsMerger = !kp.cfg.HotOnly && kp.choices.At() < seen // its last result may be stale
 	// If alone has just become true, the merger is about to notice and may find a merge that frees room.
-	s.MergeFrees = kp.mu.merging.frees || kp.awaitsMerger || alone && !kp.mu.merging.alone
+	s.MergeFrees = st.Merges.Frees || kp.awaitsMerger || alone && !st.Merges.Alone
 	kept := kp.snapshots.Kept()
 	s.Folded -= kept.Folded
 	s.StaleNames = kept.Since < kp.rewrites.Load() || kept.Damaged
@@ -104,7 +103,7 @@ func (kp *keeper) gatherWorkers(s *State, seen uint64) {
 	// decisions.
 	needsSealed := s.LastFile >= kept.Newest && (s.Behind > 0 || kept.Newest != 0)
 	s.Unsaved = s.LastFile != 0 && s.LastFile != s.Rolled && (!kept.Any || needsSealed)
-	s.SaveFrees = kept.Few && s.LastFile != 0 && errors.Is(kp.mu.errs[Prepare], fsys.ErrNoSpace)
+	s.SaveFrees = kept.Few && s.LastFile != 0 && st.NoSpace(Prepare)
 	s.Rests = !kp.rested.IsZero() && !isPast(kp.rested)
 }
 
@@ -116,12 +115,10 @@ const (
 // files finds the sealed files to cut or recycle. Usually the catalog knows them, at a cost that does not depend on the
 // number of files. All files are scanned if a file cannot be cut, if a pack cannot be read, or if the oldest cut file
 // has to stay.
-func (c *Coordinator) files(cat *catalog.Catalog, s *State) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (c *Coordinator) files(cat *catalog.Catalog, st *sched.State, s *State) {
 	oldest, _ := cat.OldestPacked() // if it is dead, it is recycled as State.Dead
-	if len(c.mu.uncut) > 0 || cat.Lacking() || !c.cfg.Warm.Whole() || c.mover.Bucket != nil && !c.mover.Bucket.Packs.Whole() || !c.mover.GoesSoon(cat, oldest) {
-		c.through(cat, s)
+	if len(st.Uncut) > 0 || cat.Lacking() || !c.cfg.Warm.Whole() || c.mover.Bucket != nil && !c.mover.Bucket.Packs.Whole() || !c.mover.GoesSoon(cat, st, oldest) {
+		c.through(cat, st, s)
 		return
 	}
 	s.Dead, _ = cat.DeadFile()
@@ -132,8 +129,8 @@ func (c *Coordinator) files(cat *catalog.Catalog, s *State) {
 	s.Pressed = cat.PackedCount() > keptCut && !c.cfg.Journal.Room.HasBudget()
 }
 
-// through is the slow way of files: it scans all sealed files. The caller holds c.mu.
-func (c *Coordinator) through(cat *catalog.Catalog, s *State) {
+// through is the slow way of files: it scans all sealed files.
+func (c *Coordinator) through(cat *catalog.Catalog, st *sched.State, s *State) {
 	cut, later := 0, uint64(0)
 	for f := range cat.Files() {
 		switch {
@@ -142,8 +139,8 @@ func (c *Coordinator) through(cat *catalog.Catalog, s *State) {
 				s.Dead = f.File
 			}
 		case f.Pack != 0:
-			if !c.mayRecycle(cat, f.File, false) {
-				if s.ToCut == 0 && !c.cfg.HotOnly && c.looksAgain(cat, &f) {
+			if !c.mayRecycle(cat, st, f.File, false) {
+				if s.ToCut == 0 && !c.cfg.HotOnly && c.looksAgain(cat, st, &f) {
 					s.ToCut = f.File
 				}
 				continue // it may be the only copy that can be read
@@ -153,9 +150,9 @@ func (c *Coordinator) through(cat *catalog.Catalog, s *State) {
 				s.Packed = f.File
 			}
 		case c.cfg.HotOnly:
-		case s.ToCut == 0 && c.mu.uncut[f.File].why == 0:
+		case s.ToCut == 0 && st.Uncut[f.File].Err == nil:
 			s.ToCut = f.File
-		case later == 0 && c.mu.uncut[f.File].why == uncutLater:
+		case later == 0 && st.Uncut[f.File].Err != nil && !st.Uncut[f.File].Final:
 			later = f.File
 		}
 	}
@@ -165,52 +162,31 @@ func (c *Coordinator) through(cat *catalog.Catalog, s *State) {
 	s.Pressed = cut > keptCut && !c.cfg.Journal.Room.HasBudget()
 }
 
-// oldestUncut returns the oldest complete file that will be cut soon, or 0. Files that cannot be cut are skipped. If
-// there is no room for a pack, it returns 0: room may come only after other packs have been shipped.
-func (co *core) oldestUncut(cat *catalog.Catalog) uint64 {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	if errors.Is(co.mu.errs[Cut], fsys.ErrNoSpace) {
-		return 0
-	}
-	for f := range cat.Files() {
-		if f.LiveRuns > 0 && f.Pack == 0 && co.mu.uncut[f.File].why == 0 {
-			return f.File
-		}
-	}
-	if f := co.cfg.Journal.Sealer.Rolled(); f != nil && co.mu.errs[Seal] == nil {
-		return f.ID
-	}
-	return 0
-}
-
 // mayRecycle reports whether a hot file that was cut may be recycled now or soon. mustGo means that the file holds dead
-// records that have to leave the disk. If it is false, the caller holds the mutex of core.
+// records that have to leave the disk.
 //
 // The call has an effect. A damaged file is usually kept for the records that its pack lacks. With mustGo, or once its
 // dead records are old enough, that protection ends for the rest of this life, and recycle gives these records up.
 // It lasts while the journal tail in the bucket may have them.
-func (co *core) mayRecycle(cat *catalog.Catalog, file uint64, mustGo bool) bool {
-	due := mustGo || cat.AnyDied() && co.isOld(cat, file) && co.mayHoldDead(cat, file)
-	if due && !co.mover.MayRescue(cat, file) {
-		co.mover.LetGo(cat, file)
+func (co *core) mayRecycle(cat *catalog.Catalog, st *sched.State, file uint64, mustGo bool) bool {
+	due := mustGo || cat.AnyDied() && co.isOld(cat, file) && co.mayHoldDead(cat, st, file)
+	if due && !co.mover.MayRescue(cat, st, file) {
+		co.mover.LetGo(cat, st, file)
 	}
-	return co.mover.GoesSoon(cat, file)
+	return co.mover.GoesSoon(cat, st, file)
 }
 
 // Uncut reports whether sealed files up to upTo wait to be cut. It also returns the error of each file that was
 // skipped.
 func (c *Coordinator) Uncut(upTo uint64) (waiting bool, left []error) {
-	c.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
+	c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 		for f := range cat.Files() {
-			switch u := c.mu.uncut[f.File]; {
+			switch u := st.Uncut[f.File]; {
 			case f.File > upTo || f.LiveRuns == 0 || f.Pack != 0:
-			case u.why == 0:
+			case u.Err == nil:
 				waiting = true
 			default:
-				left = append(left, fmt.Errorf("compress journal file %d: %w", f.File, u.err))
+				left = append(left, fmt.Errorf("compress journal file %d: %w", f.File, u.Err))
 			}
 		}
 	})
@@ -218,28 +194,30 @@ func (c *Coordinator) Uncut(upTo uint64) (waiting bool, left []error) {
 }
 
 // RoomComes reports whether an action or a move that makes room for another pack is due and has not failed.
-func (co *core) RoomComes() bool {
-	var evict uint64
-	var working bool
-	co.cfg.Ledger.Read(func(cat *catalog.Catalog) { evict, working = co.mover.Outlook(cat) })
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	return working || evict != 0 && co.mu.errs[Evict] == nil || co.mu.merging.frees
+func (co *core) RoomComes() (comes bool) {
+	co.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		evict, working := co.mover.Outlook(cat, st)
+		comes = working || evict != 0 && st.Actions[Evict].Err == nil || st.Merges.Frees
+	})
+	return comes
 }
 
 // skipUnconfirmed clears from s the pack or hot file that would be removed to make room, if the bucket has not
 // confirmed the pack. The mover then asks the bucket.
 func (kp *keeper) skipUnconfirmed(s *State) {
-	if s.cuts() && s.PacksFull && s.EvictForCut != 0 && kp.mover.MayRemove(kp.cfg.Ledger.Location(s.EvictForCut), s.EvictForCut) != mover.Spare {
-		s.EvictForCut, s.Confirming = 0, true
-	}
-	if s.Packed == 0 || s.toRecycle() != s.Packed {
+	evicts, recycles := s.cuts() && s.PacksFull && s.EvictForCut != 0, s.Packed != 0 && s.toRecycle() == s.Packed
+	if !evicts && !recycles {
 		return
 	}
-	kp.cfg.Ledger.Read(func(cat *catalog.Catalog) {
-		v, pack := kp.mover.JudgeFile(cat, s.Packed)
-		if v != mover.Spare {
-			kp.mover.MayRemove(cat.Location(pack), pack)
+	kp.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		if evicts && kp.mover.MayRemove(st, cat.Location(s.EvictForCut), s.EvictForCut) != mover.Spare {
+			s.EvictForCut, s.Confirming = 0, true
+		}
+		if !recycles {
+			return
+		}
+		if v, pack := kp.mover.JudgeFile(cat, st, s.Packed); v != mover.Spare {
+			kp.mover.MayRemove(st, cat.Location(pack), pack)
 			s.Packed, s.Confirming = 0, kp.mover.Bucket != nil
 		}
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/retention"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
@@ -79,7 +80,7 @@ func BenchmarkState(b *testing.B) {
 		b.Run(bench.name, func(b *testing.B) {
 			c := benched(b, manyFiles(b, bench.files, bench.streams, bench.hot))
 			if bench.uncut {
-				c.mu.uncut[1] = uncutFile{why: uncutEver}
+				c.st().Uncut[1] = sched.Uncut{Err: memfs.ErrIO, Final: true}
 			}
 			b.ReportAllocs()
 			for b.Loop() {
@@ -95,9 +96,9 @@ func BenchmarkState(b *testing.B) {
 func (s *store) agrees() {
 	s.t.Helper()
 	var known, seen State
-	s.ledger.Read(func(cat *catalog.Catalog) {
-		s.c.files(cat, &known)
-		s.c.through(cat, &seen)
+	s.c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		s.c.files(cat, st, &known)
+		s.c.through(cat, st, &seen)
 	})
 	if known.Packed == known.Dead {
 		known.Packed = seen.Packed // it goes because it is dead
@@ -113,7 +114,7 @@ func TestNobodyWaitsForTheRoomOfAMergeThatFailed(t *testing.T) {
 	s, _ := bulk(t)
 	defer s.end()
 	at, keeps := s.j.Changed().At(), workers[0].does
-	s.c.mu.merging.frees = true
+	s.c.st().Merges.Frees = true
 	if !s.c.state(keeps, at).MergeFrees || !s.c.awaitsMerger {
 		t.Error("what was found before the last change counts for good")
 	}
@@ -140,7 +141,7 @@ func TestAMergeMayGiveRoomBackToACutThatFailsBehindALook(t *testing.T) {
 	s.c.cfg.Merge.From = 1
 	at := s.j.Changed().At()
 	s.c.state(1<<Merge, at)
-	s.c.mu.errs[Cut], s.c.mu.failed[Cut] = fsys.ErrNoSpace, at+1
+	s.c.fail(Cut, fsys.ErrNoSpace, at)
 	if !s.c.state(workers[0].does, at).MergeFrees {
 		t.Error("what the merger found before the cut failed counts for good")
 	}

@@ -43,7 +43,7 @@ func (c *Coordinator) work(w *worker) {
 	for {
 		c.turns.Add(1)
 		c.yield(w.name)
-		seen, acted := c.cfg.Journal.Changed().At(), c.acted.At()
+		seen, acted := c.cfg.Journal.Changed().At(), c.sched.Acted.At()
 		switch a := c.next(w, seen); {
 		case a.Kind == Sleep:
 			if !c.sleep(w, seen, acted) {
@@ -60,7 +60,6 @@ func (c *Coordinator) work(w *worker) {
 // next plans a worker's next action. seen is the journal's count of changes. The keeper also tells the journal whether
 // any running or pending work may free room.
 func (c *Coordinator) next(w *worker, seen uint64) Action {
-	held := w.name == byKeeper && c.holdsRoom()
 	s := c.state(w.does, seen)
 	if w.name == byKeeper {
 		r := relief(s, w.does)
@@ -69,7 +68,7 @@ func (c *Coordinator) next(w *worker, seen uint64) Action {
 		c.stalled.Store(s.PacksFull && r != admit.Nobody && !MayFreeRoom(local, everything))
 		c.cfg.Journal.Room.SetRelief(r, seen)
 		c.brake(r != admit.Nobody)
-		c.noteReclaimed(s, seen, held)
+		c.noteReclaimed(s, seen)
 		_ = c.dates.Save()
 	}
 	a := Plan(s, w.does)
@@ -106,10 +105,10 @@ func (c *Coordinator) sleep(w *worker, seen, acted uint64) bool {
 	var others, unread, chosen <-chan struct{}
 	var disk time.Time // zero is never
 	if w.name == byKeeper || w.name == byMerger && c.merging.defers {
-		others = c.acted.Reached(acted + 1)
+		others = c.sched.Acted.Reached(acted + 1)
 	}
 	if w.name == byKeeper {
-		unread = c.unreadSoon()
+		unread = c.nextUnread
 		if c.awaitsMerger {
 			chosen = c.choices.Reached(seen)
 		}

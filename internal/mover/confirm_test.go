@@ -19,8 +19,8 @@ func TestWhatIsPutAgainNeedsNoAnswerBefore(t *testing.T) {
 		t.Fatalf("an object that is not there: %v", err)
 	}
 	m := bare(&Bucket{Packs: tier})
-	m.mu.confirm.again[7] = true
-	if err := m.inVainLocked(7, errors.New("denied")); err == nil || !m.againLocked(7) {
-		t.Errorf("it is not put again: %v, %v", err, m.mu.lost[7])
+	m.st().AddLacking(7)
+	if err := m.noteUnanswered(m.st(), 7, errors.New("denied")); err == nil || !uploadsAgain(m.st(), 7) {
+		t.Errorf("it is not put again: %v, %v", err, m.st().Lost[7])
 	}
 }

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // The records of a sealed hot file have up to three copies: the file, the pack it was cut into, and the object of that
 // pack. While the records can be read, a hot file is recycled or a pack evicted only if another copy is known to exist.
-// Only JudgeFile and judgeLocked say whether one does. They are asked when a removal is planned, and again in the step
+// Only JudgeFile and Judge say whether one does. They are asked when a removal is planned, and again in the step
 // that decides it. A merge drops packs without asking them, because the merged pack has the records.
 
 // Copies knows the copies of packs, on the disk and in the bucket, and says which local copies may be removed. The
@@ -22,7 +23,7 @@ type Verdict uint8
 
 // The verdicts, in the order in which they are checked. The last two are nearest to a removal: one request to the
 // bucket is left, or none. A new reason to keep a pack in every case needs a verdict here, a row in verdicts, and a
-// case in judgeLocked. A reason to evict other packs first is a case in Evictor.rankLocked.
+// case in Judge. A reason to evict other packs first is a case in Evictor.rank.
 const (
 	onlyHere         Verdict = iota // there is no other copy: the records are in no pack, or the pack has no object
 	taken                           // another store has taken the bucket, and may erase the object
@@ -65,17 +66,17 @@ var ErrNeeded = errors.New("mover: another copy is not there any more")
 
 // JudgeFile judges a sealed hot file. If an object is the only other copy, pack is its pack. If there is no other copy,
 // or a local one, pack is 0.
-func (cs *Copies) JudgeFile(cat *catalog.Catalog, file uint64) (v Verdict, pack uint64) {
+func (cs *Copies) JudgeFile(cat *catalog.Catalog, st *sched.State, file uint64) (v Verdict, pack uint64) {
 	f, _ := cat.File(file)
 	switch {
 	case f.LiveRuns == 0:
 		return Spare, 0 // none of its records can be read
-	case f.Pack == 0, cs.lacks(cat, f.Pack) && !cs.yields(file):
+	case f.Pack == 0, cs.lacks(cat, f.Pack) && !st.Yields[file]:
 		return onlyHere, 0
 	case cs.Warm.Sound(f.Pack):
 		return Spare, 0 // the pack is on the disk
 	}
-	return cs.Judge(cat.Location(f.Pack), f.Pack), f.Pack
+	return cs.Judge(st, cat.Location(f.Pack), f.Pack), f.Pack
 }
 
 // lacks reports whether a pack lacks records that may still be found in its hot file.
@@ -86,17 +87,15 @@ func (cs *Copies) lacks(cat *catalog.Catalog, pack uint64) bool {
 
 // LetGo allows a hot file to be removed although its pack lacks records that may still be found in the file. That holds
 // for the rest of this life.
-func (cs *Copies) LetGo(cat *catalog.Catalog, file uint64) {
+func (cs *Copies) LetGo(cat *catalog.Catalog, st *sched.State, file uint64) {
 	if f, _ := cat.File(file); cs.lacks(cat, f.Pack) {
-		cs.mu.Lock()
-		defer cs.mu.Unlock()
-		cs.mu.yields[file] = true
+		st.Yields[file] = true
 	}
 }
 
 // MayRescue reports whether the journal tail in the bucket may have records that the pack of a hot file lacks. The tail
 // is searched for them before the bucket is told of the pack.
-func (cs *Copies) MayRescue(cat *catalog.Catalog, file uint64) bool {
+func (cs *Copies) MayRescue(cat *catalog.Catalog, st *sched.State, file uint64) bool {
 	f, _ := cat.File(file)
 	open, _ := cat.MissingIn(f.Pack)
 	switch {
@@ -106,65 +105,51 @@ func (cs *Copies) MayRescue(cat *catalog.Catalog, file uint64) bool {
 		return true
 	}
 	chained := cs.Bucket.Head.State().Chain.Claim != 0
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if !cs.mu.looked || cs.mu.toldOpen == 0 {
-		return chained || !cs.mu.looked
+	if !st.Looked || st.ToldOpen == 0 {
+		return chained || !st.Looked
 	}
-	_, told := cs.mu.told.PackFile(f.Pack)
+	_, told := st.Told.PackFile(f.Pack)
 	return chained && !told
 }
 
-// yields reports whether LetGo has allowed a hot file to be removed.
-func (cs *Copies) yields(file uint64) bool {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	return cs.mu.yields[file]
-}
-
-// Judge says whether the object of a pack may become the only copy. It ignores other copies on the local disk.
-func (cs *Copies) Judge(at catalog.Location, pack uint64) Verdict {
-	if cs.Bucket == nil {
-		return onlyHere
-	}
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	return cs.judgeLocked(at, pack)
-}
-
-// bucketLocked is the verdict that keeps all packs because of the state of the bucket: taken, unlooked or untold. If
+// judgeBucket is the verdict that keeps all packs because of the state of the bucket: taken, unlooked or untold. If
 // there is none, it is Spare.
-func (cs *Copies) bucketLocked() Verdict {
+func judgeBucket(st *sched.State) Verdict {
 	switch {
-	case cs.mu.fenced != nil:
+	case st.Fenced != nil:
 		return taken
-	case !cs.mu.looked:
+	case !st.Looked:
 		return unlooked
-	case cs.mu.behind:
+	case st.Behind:
 		return untold
 	}
 	return Spare
 }
 
-func (cs *Copies) judgeLocked(at catalog.Location, pack uint64) Verdict {
-	v, bucket := &cs.mu.confirm, cs.bucketLocked()
-	seen, ok := v.seen[pack]
+// Judge says whether the object of a pack may become the only copy. It ignores other copies on the local disk.
+func (cs *Copies) Judge(st *sched.State, at catalog.Location, pack uint64) Verdict {
+	if cs.Bucket == nil {
+		return onlyHere
+	}
+	bucket := judgeBucket(st)
+	seen, ok := st.Confirmed[pack]
 	confirmed := ok && cs.within(seen, confirmHolds)
-	unheard := !confirmed && (cs.mu.errs[Confirm] != nil || cs.skippedLocked(pack))
+	unheard := !confirmed && (st.Moves[Confirm] != nil || isSkipped(st, pack))
 	switch {
 	case !at.Uploaded:
 		return onlyHere
 	case bucket == taken, bucket == unlooked:
 		return bucket
-	case cs.againLocked(pack) && cs.failureLocked() == nil, !cs.Bucket.Packs.Sound(pack) && !v.rechecked[pack] && !unheard:
+	case uploadsAgain(st, pack) && st.Moves.Failure() == nil,
+		!cs.Bucket.Packs.Sound(pack) && !st.Rechecked[pack] && !unheard:
 		return doubted
 	case !cs.Bucket.Packs.Sound(pack):
 		return damaged
-	case bucket == untold, cs.mu.uploaded[pack] != 0:
+	case bucket == untold, st.Unshipped[pack] != 0:
 		return untold
-	case cs.mu.hydrate.pack == pack:
+	case st.Hydrating == pack:
 		return coming
-	case cs.skippedLocked(pack):
+	case isSkipped(st, pack):
 		return objectUnanswered
 	case unheard:
 		return bucketUnanswered
@@ -176,15 +161,10 @@ func (cs *Copies) judgeLocked(at catalog.Location, pack uint64) Verdict {
 
 // MayRemove is Judge. If only the bucket's confirmation is missing, it also has the bucket asked. The answer wakes the
 // keeper.
-func (cs *Copies) MayRemove(at catalog.Location, pack uint64) Verdict {
-	if cs.Bucket == nil {
-		return onlyHere
-	}
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	v := cs.judgeLocked(at, pack)
-	if asked := &cs.mu.confirm.toAsk; (v == unconfirmed || v == bucketUnanswered) && !slices.Contains(*asked, pack) {
-		*asked = append(*asked, pack)
+func (cs *Copies) MayRemove(st *sched.State, at catalog.Location, pack uint64) Verdict {
+	v := cs.Judge(st, at, pack)
+	if (v == unconfirmed || v == bucketUnanswered) && !slices.Contains(st.ToConfirm, pack) {
+		st.ToConfirm = append(st.ToConfirm, pack)
 		cs.Wake()
 	}
 	return v
@@ -192,24 +172,24 @@ func (cs *Copies) MayRemove(at catalog.Location, pack uint64) Verdict {
 
 // GoesSoon reports whether a hot file that was cut may be removed now, or as soon as the mover has made progress. If
 // not, the file may be the only readable copy.
-func (cs *Copies) GoesSoon(cat *catalog.Catalog, file uint64) bool {
-	v, _ := cs.JudgeFile(cat, file)
-	return v.isNear() || verdicts[v].soon && cs.LastFailure() == nil
+func (cs *Copies) GoesSoon(cat *catalog.Catalog, st *sched.State, file uint64) bool {
+	v, _ := cs.JudgeFile(cat, st, file)
+	return v.isNear() || verdicts[v].soon && st.Moves.Failure() == nil
 }
 
 // AskAhead has the bucket confirm the next pack in advance, so that the next removal need not wait. It is called
 // after a removal for lack of room, so a store that removes nothing sends no request.
-func (cs *Copies) AskAhead(next func(cat *catalog.Catalog) uint64) {
-	cs.Ledger.Read(func(cat *catalog.Catalog) {
-		if pack := next(cat); pack != 0 {
-			cs.MayRemove(cat.Location(pack), pack)
+func (cs *Copies) AskAhead(next func(*catalog.Catalog, *sched.State) uint64) {
+	cs.Sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		if pack := next(cat, st); pack != 0 {
+			cs.MayRemove(st, cat.Location(pack), pack)
 		}
 	})
 }
 
 // Why says why a pack stays on the local disk, for people.
-func (cs *Copies) Why(at catalog.Location, pack uint64) string {
-	return verdicts[cs.Judge(at, pack)].why
+func (cs *Copies) Why(st *sched.State, at catalog.Location, pack uint64) string {
+	return verdicts[cs.Judge(st, at, pack)].why
 }
 
 // bucketConfirmHolds is how long a proof is valid that the bucket is reachable and this store's. A removal that is not
@@ -219,52 +199,45 @@ const bucketConfirmHolds = time.Minute
 
 // BucketConfirmed reports whether the bucket was reachable and this store's within bucketConfirmHolds. If not, it has
 // the bucket checked, and the answer wakes the keeper.
-func (cs *Copies) BucketConfirmed() bool {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if cs.within(cs.mu.confirm.bucketSeen, bucketConfirmHolds) {
+func (cs *Copies) BucketConfirmed(st *sched.State) bool {
+	if cs.within(st.BucketSeen, bucketConfirmHolds) {
 		return true
 	}
-	if !cs.mu.confirm.toConfirmBucket {
-		cs.mu.confirm.toConfirmBucket = true
+	if !st.ToConfirmBucket {
+		st.ToConfirmBucket = true
 		cs.Wake()
 	}
 	return false
 }
 
-// confirmBucketLocked notes that the bucket is there and this store's.
-func (cs *Copies) confirmBucketLocked() {
-	cs.mu.confirm.bucketSeen, cs.mu.confirm.toConfirmBucket = cs.now(), false
-	cs.mu.visit.ended(cs.now(), nil)
+// noteBucketConfirmed notes that the bucket is there and this store's.
+func (cs *Copies) noteBucketConfirmed(st *sched.State) {
+	st.BucketSeen, st.ToConfirmBucket = cs.now(), false
+	st.Visits.Ended(cs.now(), nil)
 }
 
 // DoubtBucket discards the proof that the bucket is reachable and this store's, so that it is checked again before use.
 func (cs *Copies) DoubtBucket() {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	cs.mu.confirm.bucketSeen = moment{}
+	cs.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.BucketSeen = sched.Moment{} })
 }
 
 // IsQuiet reports whether packs may be merged in the bucket: this life has taken the bucket, all packs are uploaded,
 // all uploads are shipped, and nothing has failed. So a store sends no request for a merge if it has had nothing to
 // upload, or if its bucket is away or another store's.
-func (cs *Copies) IsQuiet(c *catalog.Catalog) bool {
-	if cs.Bucket == nil || cs.toUpload(c) != 0 {
+func (cs *Copies) IsQuiet(c *catalog.Catalog, st *sched.State) bool {
+	if cs.Bucket == nil || toUpload(c, st) != 0 {
 		return false
 	}
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	return cs.mu.claimed && cs.bucketLocked() == Spare && len(cs.mu.uploaded) == 0 && cs.mu.sending == 0 && cs.failureLocked() == nil
+	return st.Claimed && judgeBucket(st) == Spare && len(st.Unshipped) == 0 && st.Sending == 0 &&
+		st.Moves.Failure() == nil
 }
 
 // MayFetch reports whether the bucket has a pack, as far as is known.
-func (cs *Copies) MayFetch(pack uint64, f catalog.PackFile) bool {
+func (cs *Copies) MayFetch(st *sched.State, pack uint64, f catalog.PackFile) bool {
 	if cs.Bucket == nil || !f.Uploaded || !cs.Bucket.Packs.Sound(pack) {
 		return false
 	}
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	return !time.Now().Before(cs.mu.hydrate.vain[pack])
+	return !time.Now().Before(st.FetchAfter[pack])
 }
 
 // IsBack notes that a pack is whole on the disk again. The bucket may lack it, so its object is checked, and uploaded
@@ -273,12 +246,12 @@ func (cs *Copies) IsBack(pack uint64) {
 	if cs.Bucket == nil {
 		return
 	}
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	cs.mu.recut = 0
-	cs.mu.isWholeLocked(pack)
-	delete(cs.mu.confirm.seen, pack)
-	delete(cs.mu.confirm.rechecked, pack)
+	cs.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.Recutting = 0
+		noteWhole(st, pack)
+		delete(st.Confirmed, pack)
+		delete(st.Rechecked, pack)
+	})
 	cs.Wake()
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ledger"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/object/objecttest"
 )
@@ -16,7 +17,7 @@ func TestTheGoalIncludesWhatIsBeingCut(t *testing.T) {
 	_, j, l := running(t, catalog.New())
 	tier := cold.Open(cold.Config{Store: objecttest.NewMemory()})
 	defer tier.Close()
-	m := New(Config{Bucket: &Bucket{Packs: tier}, Journal: j, Ledger: l, Now: time.Now, Yield: func(string) {}})
+	m := New(Config{Bucket: &Bucket{Packs: tier}, Journal: j, Ledger: l, Sched: sched.New(l), Now: time.Now})
 	decide := func() {
 		t.Helper()
 		if _, err := l.Decide(func(c *catalog.Catalog) (catalog.Decision, error) {
@@ -27,7 +28,7 @@ func TestTheGoalIncludesWhatIsBeingCut(t *testing.T) {
 		m.Tell() // a pack that is uploaded is told of in any case
 	}
 	decide()
-	m.mu.shipped = 1
+	m.st().Shipped = 1
 	goal := Goal{File: 1}
 	if waiting, _ := m.Left(&goal, true); waiting {
 		t.Error("something is left to upload, before anything was cut")

@@ -9,6 +9,7 @@ import (
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // running is a journal that takes decisions, and its ledger, which begins with a catalog.
@@ -32,4 +33,30 @@ func running(t *testing.T, c *catalog.Catalog) (mem *memfs.Mem, j *journal.Journ
 		t.Fatal(err)
 	}
 	return mem, j, l
+}
+
+// st returns the scheduling state, for tests in which no goroutine of the mover runs.
+func (m *Mover) st() (state *sched.State) {
+	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { state = st })
+	return state
+}
+
+// Lost is why a pack cannot be read for its upload, nil if no reason is known.
+func (m *Mover) Lost(pack uint64) (err error) {
+	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { err = st.Lost[pack] })
+	return err
+}
+
+// Verdict returns the verdict on a pack of a running store, and its text.
+func (m *Mover) Verdict(pack uint64) (v Verdict, why string) {
+	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
+		v, why = m.Judge(st, c.Location(pack), pack), m.Why(st, c.Location(pack), pack)
+	})
+	return v, why
+}
+
+// IsWanted reports whether a wish includes the pack.
+func (m *Mover) IsWanted(pack uint64) (is bool) {
+	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { is = st.IsWished(pack) })
+	return is
 }

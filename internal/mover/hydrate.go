@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -12,6 +13,7 @@ import (
 	"github.com/aof2/aof/internal/metric"
 	"github.com/aof2/aof/internal/pace"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
 )
@@ -26,39 +28,12 @@ const mostEnded = 64
 var ErrNoRoom = errors.New("no space to hydrate")
 
 // WishKey names the records that a caller wants hydrated, so that a repeated call gets the outcome of the first.
-type WishKey struct {
-	Ordinal  uint32
-	From, To uint64
-	Pack     uint64 // instead of the other fields: all records of this pack
-}
+type WishKey = sched.WishKey
 
-// Wish is a request to have packs on the local disk.
+// Wish is a caller's handle of a request to have packs on the local disk.
 type Wish struct {
-	hy   *Hydrator
-	key  WishKey
-	done mark.Mark // 1 when it has ended
-
-	// Under the mutex of the mover:
-	all   map[uint64]bool
-	left  []uint64 // the packs not hydrated yet, as far as is known
-	sizes map[uint64]int64
-	holds int  // calls that wait for it
-	keep  bool // the wish goes on when no call waits
-	err   error
-	ended bool
-}
-
-// hydrations is the hydrator's pending and current work.
-type hydrations struct {
-	wishes []*Wish              // in the order in which they came
-	ended  []*Wish              // wishes whose outcome no caller has fetched, the oldest first
-	pack   uint64               // being hydrated, until its file can be read; 0 for none
-	came   int64                // bytes of that pack received so far
-	over   bool                 // nothing is hydrated any more
-	wants  want                 // the pack that cannot be hydrated before another is evicted
-	goes   uint64               // the pack to evict for it, as of the last nudge to the keeper
-	vain   map[uint64]time.Time // until when packs that could not be fetched are not repaired
-	beyond map[uint64]bool      // packs whose objects are missing or beyond repair: only a wish fetches them
+	hy  *Hydrator
+	req *sched.Wish
 }
 
 // Hydrator brings packs to the disk that are only in the bucket, or whose local file is damaged or missing.
@@ -67,41 +42,36 @@ type Hydrator struct {
 	Copies  *Copies
 	Evictor *Evictor
 
-	due    metric.Queue // packs that are to be hydrated
-	came   mark.Mark    // counts bytes that were hydrated
-	pacer  pace.Pacer
-	passed int // bytes received since the hydrator last gave way to appends
-}
-
-// want is a pack that waits for room.
-type want struct {
-	pack  uint64
-	size  int64
-	asked bool // for a caller or for the repair of an object, and not just read often
+	due      metric.Queue // packs that are to be hydrated
+	came     mark.Mark    // counts bytes that were hydrated
+	received atomic.Int64 // bytes of the pack that is being hydrated
+	pacer    pace.Pacer
+	passed   int // bytes received since the hydrator last gave way to appends
 }
 
 // Done is the mark that reaches 1 when the wish has ended.
-func (w *Wish) Done() *mark.Mark { return &w.done }
+func (w *Wish) Done() *mark.Mark { return &w.req.Done }
 
-// Err is why the wish has ended, nil if all its packs were hydrated.
-func (w *Wish) Err() error {
-	w.hy.mu.Lock()
-	defer w.hy.mu.Unlock()
-	return w.err
-}
+// Err is why the wish has ended, nil if all its packs were hydrated. Call it only after Done has reached 1.
+func (w *Wish) Err() error { return w.req.Err }
 
 // Progress is how many bytes have come, of how many. Once the wish has ended, only whole packs count.
 func (w *Wish) Progress() (done, total int64) {
-	w.hy.mu.Lock()
-	defer w.hy.mu.Unlock()
-	for _, size := range w.sizes {
+	var left []uint64
+	var pack uint64
+	var received int64
+	w.hy.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		if left = w.req.Left; !w.req.Ended {
+			pack, received = st.Hydrating, w.hy.received.Load()
+		}
+	})
+	for _, size := range w.req.Sizes {
 		total += size
 	}
 	done = total
-	for _, pack := range w.left {
-		done -= w.sizes[pack]
-		if h := &w.hy.mu.hydrate; h.pack == pack && !w.ended {
-			done += min(h.came, w.sizes[pack])
+	for _, p := range left {
+		if done -= w.req.Sizes[p]; p == pack {
+			done += min(received, w.req.Sizes[p])
 		}
 	}
 	return done, total
@@ -111,120 +81,106 @@ func (w *Wish) Progress() (done, total int64) {
 func (hy *Hydrator) Came() *mark.Mark { return &hy.came }
 
 // Ended returns the ended wish with that key and forgets it. It returns nil if there is none.
-func (hy *Hydrator) Ended(k WishKey) *Wish {
-	hy.mu.Lock()
-	defer hy.mu.Unlock()
-	h := &hy.mu.hydrate
-	i := slices.IndexFunc(h.ended, func(w *Wish) bool { return w.key == k })
-	if i < 0 {
-		return nil
-	}
-	w := h.ended[i]
-	h.ended = slices.Delete(h.ended, i, i+1)
+func (hy *Hydrator) Ended(k WishKey) (w *Wish) {
+	hy.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		if i := slices.IndexFunc(st.EndedWishes, func(w *sched.Wish) bool { return w.Key == k }); i >= 0 {
+			w = &Wish{hy, st.EndedWishes[i]}
+			st.EndedWishes = slices.Delete(st.EndedWishes, i, i+1)
+		}
+	})
 	return w
 }
 
 // Wish asks for packs of the catalog, given with their sizes, or joins the wish with the same key. If hold is set, the
 // caller has to call Withdraw.
 func (hy *Hydrator) Wish(k WishKey, sizes map[uint64]int64, order []uint64, hold bool) *Wish {
-	hy.mu.Lock()
-	h := &hy.mu.hydrate
-	i := slices.IndexFunc(h.wishes, func(w *Wish) bool { return w.key == k })
-	if i < 0 {
-		w := &Wish{hy: hy, key: k, all: map[uint64]bool{}, left: order, sizes: sizes}
-		for _, p := range order {
-			w.all[p] = true
-			hy.due.Due(p)
+	var w *sched.Wish
+	hy.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		i := slices.IndexFunc(st.Wishes, func(w *sched.Wish) bool { return w.Key == k })
+		if i < 0 {
+			w = &sched.Wish{Key: k, All: map[uint64]bool{}, Left: order, Sizes: sizes}
+			for _, p := range order {
+				w.All[p] = true
+				hy.due.Due(p)
+			}
+			i, st.Wishes = len(st.Wishes), append(st.Wishes, w)
 		}
-		i, h.wishes = len(h.wishes), append(h.wishes, w)
-	}
-	w := h.wishes[i]
-	if hold {
-		w.holds++
-	} else {
-		w.keep = true
-	}
-	if h.over {
-		w.done.End()
-	}
-	hy.mu.Unlock()
+		if w = st.Wishes[i]; hold {
+			w.Holds++
+		} else {
+			w.Keep = true
+		}
+		if st.NoHydrator {
+			w.Done.End()
+		}
+	})
 	hy.Wake()
-	return w
+	return &Wish{hy, w}
 }
 
 // Withdraw ends a caller's hold on a wish. The wish itself ends if no caller wants it any more.
 func (w *Wish) Withdraw() {
-	w.hy.mu.Lock()
-	defer w.hy.mu.Unlock()
-	if w.holds--; w.holds > 0 || w.keep || w.ended {
-		return
-	}
-	w.hy.endWishLocked(w, nil)
+	w.hy.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		if w.req.Holds--; w.req.Holds <= 0 && !w.req.Keep && !w.req.Ended {
+			w.hy.endWish(st, w.req, nil)
+		}
+	})
 }
 
-// endWishLocked ends a wish. If a caller asked without waiting, the outcome is kept for it.
-func (hy *Hydrator) endWishLocked(w *Wish, err error) {
-	h := &hy.mu.hydrate
-	w.ended, w.err = true, err
-	h.wishes = slices.DeleteFunc(h.wishes, func(o *Wish) bool { return o == w })
-	for _, p := range w.left {
-		if !slices.ContainsFunc(h.wishes, func(o *Wish) bool { return o.all[p] }) {
+// endWish ends a wish. If a caller asked without waiting, the outcome is kept for it.
+func (hy *Hydrator) endWish(st *sched.State, w *sched.Wish, err error) {
+	w.Ended, w.Err = true, err
+	st.Wishes = slices.DeleteFunc(st.Wishes, func(o *sched.Wish) bool { return o == w })
+	for _, p := range w.Left {
+		if !st.IsWished(p) {
 			hy.due.Leave(p)
 		}
 	}
-	if w.keep {
-		if h.ended = append(h.ended, w); len(h.ended) > mostEnded {
-			h.ended = slices.Delete(h.ended, 0, 1)
+	if w.Keep {
+		if st.EndedWishes = append(st.EndedWishes, w); len(st.EndedWishes) > mostEnded {
+			st.EndedWishes = slices.Delete(st.EndedWishes, 0, 1)
 		}
 	}
-	w.done.Advance(1)
+	w.Done.Advance(1)
 }
 
 // endWishes ends all waits for wishes.
 func (hy *Hydrator) endWishes() {
-	hy.mu.Lock()
-	defer hy.mu.Unlock()
-	hy.mu.hydrate.over = true
-	for _, w := range hy.mu.hydrate.wishes {
-		w.done.End()
-	}
+	hy.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.NoHydrator = true
+		for _, w := range st.Wishes {
+			w.Done.End()
+		}
+	})
 	hy.came.End()
-}
-
-// asks reports whether a wish includes the pack.
-func (h *hydrations) asks(pack uint64) bool {
-	return slices.ContainsFunc(h.wishes, func(w *Wish) bool { return w.all[pack] })
 }
 
 // toHydrate is the pack to hydrate next: one of the oldest wish, else one that is read often, else one that needs
 // repair. It ends wishes that have no packs left.
-func (hy *Hydrator) toHydrate(c *catalog.Catalog) (w want) {
-	hy.mu.Lock()
-	defer hy.mu.Unlock()
-	h := &hy.mu.hydrate
-	for _, wish := range slices.Clone(h.wishes) {
-		for len(wish.left) > 0 && !hy.Lacks(c.Location(wish.left[0]), wish.left[0]) {
-			wish.left = wish.left[1:]
+func (hy *Hydrator) toHydrate(c *catalog.Catalog, st *sched.State) (w sched.Want) {
+	for _, wish := range slices.Clone(st.Wishes) {
+		for len(wish.Left) > 0 && !hy.Lacks(c.Location(wish.Left[0]), wish.Left[0]) {
+			wish.Left = wish.Left[1:]
 		}
 		switch {
-		case len(wish.left) == 0:
-			hy.endWishLocked(wish, nil)
+		case len(wish.Left) == 0:
+			hy.endWish(st, wish, nil)
 		// otherwise the pack is still being evicted
-		case w.pack == 0 && (!c.Location(wish.left[0]).Evicted || hy.Warm.Away(wish.left[0])):
-			w = want{wish.left[0], wish.sizes[wish.left[0]], true}
+		case w.Pack == 0 && (!c.Location(wish.Left[0]).Evicted || hy.Warm.Away(wish.Left[0])):
+			w = sched.Want{Pack: wish.Left[0], Size: wish.Sizes[wish.Left[0]], Asked: true}
 		}
 	}
-	for w.pack == 0 {
+	for w.Pack == 0 {
 		p := hy.Bucket.Usage.MuchRead()
 		state, _ := c.PackFile(p)
 		switch _, back := c.Hydrated(); {
 		case p == 0:
-			return hy.toRepairLocked(c)
+			return hy.toRepair(c, st)
 		case state.Evicted && state.Needed && hy.roomToRead(back+state.Size):
 			if !hy.Warm.Away(p) {
 				return w
 			}
-			w = want{p, state.Size, false}
+			w = sched.Want{Pack: p, Size: state.Size}
 		default:
 			hy.Bucket.Usage.Forget(p)
 		}
@@ -232,65 +188,70 @@ func (hy *Hydrator) toHydrate(c *catalog.Catalog) (w want) {
 	return w
 }
 
-// planHydrate returns the pack to hydrate next, if there is room for it. If there is no room, the keeper is asked to
-// evict another pack. If none may be evicted, the wishes for the pack end with an error.
-func (hy *Hydrator) planHydrate() uint64 {
-	var w want
-	hy.Ledger.Read(func(c *catalog.Catalog) { w = hy.toHydrate(c) })
-	full := error(nil)
-	if w.pack != 0 {
-		full = hy.Fits(w.size)
+// admit returns the pack of w if there is room for it, and else 0. It may call the disk, so it follows the plan's
+// critical section.
+func (hy *Hydrator) admit(w sched.Want) uint64 {
+	var full error
+	if w.Pack != 0 {
+		full = hy.Fits(w.Size)
 	}
-	if full == nil {
-		note(&hy.mu, &hy.mu.hydrate.wants, want{})
-		return w.pack
-	}
-	first := note(&hy.mu, &hy.mu.hydrate.wants, w)
-	goes, restocks := uint64(0), false
-	hy.Ledger.Read(func(c *catalog.Catalog) { restocks, goes = hy.Copies.restocks(c), hy.Evictor.makesWay(c, w) })
-	err, unanswered := hy.Stuck(), cmp.Or(hy.LastError(Look), hy.LastError(Confirm))
-	switch {
-	case goes != 0 && (first || err == nil):
-		// Each nudge retries a cut that found no room, and the end of that cut wakes the hydrator. To avoid a loop, there is
-		// only one nudge for each pack.
-		if other := note(&hy.mu, &hy.mu.hydrate.goes, goes); other || first {
+	if full != nil {
+		nudge := false
+		hy.Sched.Update(func(c *catalog.Catalog, st *sched.State) { nudge = hy.makeRoom(c, st, w, full) })
+		if nudge { // only now, because the keeper reads Wants from the published status
 			hy.Journal.FilesMayBeFree()
 		}
 		return 0
+	}
+	if hy.Sched.Status().Wants.Pack != 0 { // only the hydrator changes it
+		hy.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Wants = sched.Want{} })
+	}
+	return w.Pack
+}
+
+// makeRoom asks the keeper to evict another pack for w, which does not fit because of full. If none may be evicted, the
+// wishes for the pack end with an error. nudge means that the keeper is to be woken.
+func (hy *Hydrator) makeRoom(c *catalog.Catalog, st *sched.State, w sched.Want, full error) (nudge bool) {
+	first := st.Wants != w
+	st.Wants = w
+	goes, err := hy.Evictor.makesWay(c, st, w), st.Actions[sched.Evict].Err
+	switch unanswered := cmp.Or(st.Moves[Look], st.Moves[Confirm]); {
+	case goes != 0 && (first || err == nil):
+		// Each nudge retries a cut that found no room, and the end of that cut wakes the hydrator. To avoid a loop, there is
+		// only one nudge for each pack.
+		nudge = first || goes != st.Displaces
+		st.Displaces = goes
+		return nudge
 	case goes != 0:
 		full = fmt.Errorf("%w: %w", ErrNoRoom, err)
-	case restocks: // that pack may be evicted afterwards, and each move wakes the hydrator
-		return 0
+	case hy.Copies.restocks(c, st): // that pack may be evicted afterwards, and each move wakes the hydrator
+		return false
 	case unanswered != nil: // a pack might be evictable if the bucket answered
 		full = unanswered
 	default:
 		full = fmt.Errorf("%w: %w", ErrNoRoom, full)
 	}
-	note(&hy.mu, &hy.mu.hydrate.wants, want{})
-	hy.refuse(w.pack, full)
+	st.Wants = sched.Want{}
+	hy.refuse(st, w.Pack, full)
 	hy.Wake() // another pack may fit
-	return 0
+	return false
 }
 
 // refuseAll ends all wishes with err.
-func (hy *Hydrator) refuseAll(err error) {
-	hy.mu.Lock()
-	defer hy.mu.Unlock()
-	for _, w := range slices.Clone(hy.mu.hydrate.wishes) {
-		hy.endWishLocked(w, err)
+func (hy *Hydrator) refuseAll(st *sched.State, err error) {
+	for _, w := range slices.Clone(st.Wishes) {
+		hy.endWish(st, w, err)
 	}
 }
 
 // refuse ends with err all wishes that wait for a pack.
-func (hy *Hydrator) refuse(pack uint64, err error) {
+func (hy *Hydrator) refuse(st *sched.State, pack uint64, err error) {
 	hy.Bucket.Usage.Forget(pack)
 	hy.due.Leave(pack)
-	hy.mu.Lock()
-	defer hy.mu.Unlock()
-	hy.notComeLocked(pack, err)
-	for _, w := range slices.Clone(hy.mu.hydrate.wishes) {
-		if slices.Contains(w.left, pack) {
-			hy.endWishLocked(w, err)
+	noteNotFetched(st, pack, err)
+	for _, w := range slices.Clone(st.Wishes) {
+		if slices.Contains(w.Left, pack) {
+			hy.endWish(st, w, err)
 		}
 	}
 }
@@ -323,7 +284,7 @@ func (hy *Hydrator) hydrate(pack uint64) (string, error) {
 		err = settle(k)
 	}
 	if err != nil && hy.ctx.Err() == nil { // if the mover stops, endWishes ends all waits
-		hy.refuse(pack, err)
+		hy.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { hy.refuse(st, pack, err) })
 	}
 	if err != nil {
 		return "", err
@@ -336,10 +297,10 @@ func (hy *Hydrator) hydrate(pack uint64) (string, error) {
 
 // begins notes which pack is hydrated from now on, 0 for none.
 func (hy *Hydrator) begins(pack uint64) {
-	hy.mu.Lock()
-	defer hy.mu.Unlock()
-	h := &hy.mu.hydrate
-	h.pack, h.came, h.wants = pack, 0, want{}
+	hy.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.Hydrating, st.Wants = pack, sched.Want{}
+		hy.received.Store(0)
+	})
 	if pack != 0 {
 		hy.due.Due(pack) // it may be wanted only because it is read often
 	}
@@ -369,9 +330,7 @@ func (hy *Hydrator) fetch(pack uint64) warm.Fetch {
 			if err := put(b); err != nil {
 				return err
 			}
-			hy.mu.Lock()
-			hy.mu.hydrate.came += int64(len(b))
-			hy.mu.Unlock()
+			hy.received.Add(int64(len(b)))
 			hy.came.Advance(hy.came.At() + uint64(len(b)))
 			return nil
 		})
@@ -415,44 +374,34 @@ func (hy *Hydrator) hasCome(pack uint64) {
 	hy.Bucket.Usage.Forget(pack)
 	hy.due.Done(pack)
 	hy.Warm.CameBack(pack)
-	hy.mu.Lock()
-	defer hy.mu.Unlock()
-	hy.mu.isWholeLocked(pack)
-	h := &hy.mu.hydrate
-	delete(h.vain, pack)
-	delete(h.beyond, pack)
-	delete(hy.mu.confirm.rechecked, pack) // a damaged object can be uploaded again from this file
-	for _, w := range h.wishes {
-		w.left = slices.DeleteFunc(w.left, func(p uint64) bool { return p == pack })
-	}
+	hy.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		noteWhole(st, pack)
+		delete(st.FetchAfter, pack)
+		delete(st.Beyond, pack)
+		delete(st.Rechecked, pack) // a damaged object can be uploaded again from this file
+		for _, w := range st.Wishes {
+			w.Left = slices.DeleteFunc(slices.Clone(w.Left), func(p uint64) bool { return p == pack })
+		}
+	})
 }
 
-// Hydrating reports how many packs are being hydrated or wait for it.
-func (hy *Hydrator) Hydrating() (w metric.Waits) {
-	if hy.Bucket == nil {
-		return w
+// Hydrating returns a function that reports how many packs are being hydrated or wait for it. That function has to sort
+// them, so call it after releasing the lock.
+func (hy *Hydrator) Hydrating(st *sched.State) func() metric.Waits {
+	var lists [][]uint64
+	if st.Hydrating != 0 {
+		lists = append(lists, []uint64{st.Hydrating})
 	}
-	hy.mu.Lock()
-	defer hy.mu.Unlock()
-	h := &hy.mu.hydrate
-	var packs []uint64
-	if h.pack != 0 {
-		packs = append(packs, h.pack)
+	for _, w := range st.Wishes {
+		lists = append(lists, w.Left)
 	}
-	for _, w := range h.wishes {
-		packs = append(packs, w.left...)
+	return func() metric.Waits {
+		packs := slices.Concat(lists...)
+		if len(packs) == 0 {
+			return hy.due.Waits(0, 0)
+		}
+		next := packs[0]
+		slices.Sort(packs)
+		return hy.due.Waits(len(slices.Compact(packs)), next)
 	}
-	if len(packs) == 0 {
-		return hy.due.Waits(0, 0)
-	}
-	next := packs[0]
-	slices.Sort(packs)
-	return hy.due.Waits(len(slices.Compact(packs)), next)
-}
-
-// IsWanted reports whether a wish includes the pack.
-func (hy *Hydrator) IsWanted(pack uint64) bool {
-	hy.mu.Lock()
-	defer hy.mu.Unlock()
-	return hy.mu.hydrate.asks(pack)
 }

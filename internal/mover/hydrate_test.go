@@ -9,6 +9,8 @@ import (
 	"github.com/aof2/aof/internal/budget"
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys/memfs"
+	"github.com/aof2/aof/internal/ledger"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
 )
@@ -62,27 +64,27 @@ func TestWhoGoesForWhom(t *testing.T) {
 		},
 		{
 			name: "nothing that somebody wants here goes for what is to come", set: func(m *Mover) {
-				m.mu.hydrate.wishes = []*Wish{{key: WishKey{Ordinal: 1}, all: map[uint64]bool{2: true, 3: true}}}
+				m.st().Wishes = []*sched.Wish{{Key: WishKey{Ordinal: 1}, All: map[uint64]bool{2: true, 3: true}}}
 			},
 			cut: []uint64{2, 4, 3, 5}, ask: []uint64{4, 5}, usage: []uint64{4, 5},
 		},
 		{
 			name: "nor what the bucket was not told of, or is just coming", set: func(m *Mover) {
-				m.mu.uploaded[3] = 1
-				m.mu.hydrate.pack = 2
+				m.st().AddUnshipped(3, 1)
+				m.st().Hydrating = 2
 			},
 			cut: []uint64{4, 5}, ask: []uint64{4, 5}, usage: []uint64{4, 5},
 		},
-		{name: "nothing where it is not known what the bucket has", set: func(m *Mover) { m.mu.looked = false }},
-		{name: "nothing where it has not been told of all", set: func(m *Mover) { m.mu.behind = true }},
-		{name: "nothing for a bucket that is somebody else's", set: func(m *Mover) { m.mu.fenced = errStill }},
+		{name: "nothing where it is not known what the bucket has", set: func(m *Mover) { m.st().Looked = false }},
+		{name: "nothing where it has not been told of all", set: func(m *Mover) { m.st().Behind = true }},
+		{name: "nothing for a bucket that is somebody else's", set: func(m *Mover) { m.st().Fenced = errStill }},
 	}
 	for _, row := range rows {
 		synctest.Test(t, func(t *testing.T) {
 			order := func(pick func(m *Mover, c *catalog.Catalog) uint64) (packs []uint64) {
 				c := uploadedPacks(t)
 				m := bare(&Bucket{Packs: &cold.Tier{}})
-				m.mu.looked = true
+				m.st().Looked = true
 				if row.set != nil {
 					row.set(m)
 				}
@@ -100,15 +102,13 @@ func TestWhoGoesForWhom(t *testing.T) {
 				want []uint64
 			}{
 				{"a cut", order(func(m *Mover, c *catalog.Catalog) uint64 {
-					m.mu.Lock()
-					defer m.mu.Unlock()
-					return m.nextLocked(c, forCut)
+					return m.next(c, m.st(), forCut)
 				}), row.cut},
 				{"who asks", order(func(m *Mover, c *catalog.Catalog) uint64 {
-					return m.makesWay(c, want{1, 10, true})
+					return m.makesWay(c, m.st(), sched.Want{Pack: 1, Size: 10, Asked: true})
 				}), row.ask},
 				{"what is read often", order(func(m *Mover, c *catalog.Catalog) uint64 {
-					return m.makesWay(c, want{1, 10, false})
+					return m.makesWay(c, m.st(), sched.Want{Pack: 1, Size: 10})
 				}), row.usage},
 			} {
 				if !slices.Equal(tt.got, tt.want) {
@@ -123,28 +123,28 @@ func TestWhoGoesForWhom(t *testing.T) {
 func TestWhatIsAskedToGo(t *testing.T) {
 	cat := uploadedPacks(t)
 	m := bare(&Bucket{Packs: &cold.Tier{}})
-	e := &Eviction{ev: m.Evictor, left: []uint64{1, 6, 3, 5, 7}}
-	m.requests.evictions = []*Eviction{e}
-	if got := m.requested(cat); got != 0 || e.done.At() != 0 {
+	e := &Eviction{ev: m.Evictor, req: &sched.Eviction{Left: []uint64{1, 6, 3, 5, 7}}}
+	m.st().Evictions = []*sched.Eviction{e.req}
+	if got := m.requested(cat, m.st()); got != 0 || e.Done().At() != 0 {
 		t.Errorf("%d goes before the bucket was looked at", got)
 	}
-	m.mu.looked = true
-	m.mu.uploaded[5] = 1
-	if got := m.requested(cat); got != 0 || m.toConfirm(cat) != 3 {
-		t.Errorf("%d goes before the bucket was asked for it, which is asked for %d", got, m.toConfirm(cat))
+	m.st().Looked = true
+	m.st().AddUnshipped(5, 1)
+	if got := m.requested(cat, m.st()); got != 0 || m.toConfirm(cat, m.st()) != 3 {
+		t.Errorf("%d goes before the bucket was asked for it, which is asked for %d", got, m.toConfirm(cat, m.st()))
 	}
-	m.hasLocked(3)
-	if got := m.requested(cat); got != 3 || e.done.At() != 0 {
+	m.noteConfirmed(m.st(), 3)
+	if got := m.requested(cat, m.st()); got != 3 || e.Done().At() != 0 {
 		t.Errorf("%d goes first", got)
 	}
 	if err := cat.Apply(cat.LastSeq()+1, catalog.Evicted{Pack: 3}); err != nil {
 		t.Fatal(err)
 	}
-	if got := m.requested(cat); got != 0 || e.done.At() != 1 {
-		t.Errorf("%d goes, done: %d", got, e.done.At())
+	if got := m.requested(cat, m.st()); got != 0 || e.Done().At() != 1 {
+		t.Errorf("%d goes, done: %d", got, e.Done().At())
 	}
 	e.Withdraw()
-	if len(m.requests.evictions) != 0 {
+	if len(m.st().Evictions) != 0 {
 		t.Error("it is still asked for")
 	}
 }
@@ -160,35 +160,36 @@ func TestWhenACopyMayGo(t *testing.T) {
 		asks bool // the bucket is asked for it
 	}{
 		{"the bucket has it", func(*Mover) {}, Spare, false},
-		{"it was not seen to for a while", func(m *Mover) { clear(m.mu.confirm.seen) }, unconfirmed, true},
+		{"it was not seen to for a while", func(m *Mover) { clear(m.st().Confirmed) }, unconfirmed, true},
 		{
-			"it does not answer", func(m *Mover) { clear(m.mu.confirm.seen); m.mu.errs[Confirm] = errStill },
+			"it does not answer", func(m *Mover) { clear(m.st().Confirmed); m.st().Moves[Confirm] = errStill },
 			bucketUnanswered, true,
 		},
-		{"it does not answer, and was seen to have it", func(m *Mover) { m.mu.errs[Confirm] = errStill }, Spare, false},
+		{"it does not answer, and was seen to have it", func(m *Mover) { m.st().Moves[Confirm] = errStill }, Spare, false},
 		{
-			"it did not answer for this one", func(m *Mover) { m.mu.confirm.skipUntil[3] = time.Now().Add(time.Minute) },
+			"it did not answer for this one", func(m *Mover) { m.st().SkipUntil[3] = time.Now().Add(time.Minute) },
 			objectUnanswered, false,
 		},
-		{"the pack is just coming", func(m *Mover) { m.mu.hydrate.pack = 3 }, coming, false},
-		{"put, and not told", func(m *Mover) { m.mu.uploaded[3] = 1 }, untold, false},
-		{"not told of all", func(m *Mover) { m.mu.behind = true }, untold, false},
-		{"not looked at", func(m *Mover) { m.mu.looked = false }, unlooked, false},
-		{"it is somebody else's", func(m *Mover) { m.mu.fenced = errStill }, taken, false},
-		{"the object is missing, and put again", func(m *Mover) { m.mu.confirm.again[3] = true }, doubted, false},
+		{"the pack is just coming", func(m *Mover) { m.st().Hydrating = 3 }, coming, false},
+		{"put, and not told", func(m *Mover) { m.st().AddUnshipped(3, 1) }, untold, false},
+		{"not told of all", func(m *Mover) { m.st().Behind = true }, untold, false},
+		{"not looked at", func(m *Mover) { m.st().Looked = false }, unlooked, false},
+		{"it is somebody else's", func(m *Mover) { m.st().Fenced = errStill }, taken, false},
+		{"the object is missing, and put again", func(m *Mover) { m.st().AddLacking(3) }, doubted, false},
 	} {
 		m := bare(&Bucket{Packs: &cold.Tier{}})
-		m.mu.looked = true
-		m.hasLocked(3)
+		m.st().Looked = true
+		m.noteConfirmed(m.st(), 3)
 		row.set(m)
-		if got := m.MayRemove(at, 3); got != row.want || slices.Contains(m.mu.confirm.toAsk, 3) != row.asks {
-			t.Errorf("%s: %v, the bucket is asked for %v; want %v", row.name, got, m.mu.confirm.toAsk, row.want)
+		if got := m.MayRemove(m.st(), at, 3); got != row.want || slices.Contains(m.st().ToConfirm, 3) != row.asks {
+			t.Errorf("%s: %v, the bucket is asked for %v; want %v", row.name, got, m.st().ToConfirm, row.want)
 		}
-		if got := m.MayRemove(cat.Location(6), 6); got != onlyHere {
+		if got := m.MayRemove(m.st(), cat.Location(6), 6); got != onlyHere {
 			t.Errorf("%s: what was never uploaded: %v", row.name, got)
 		}
 	}
-	if got := bare(nil).MayRemove(at, 3); got != onlyHere {
+	m := bare(nil)
+	if got := m.MayRemove(m.st(), at, 3); got != onlyHere {
 		t.Errorf("without a bucket: %v", got)
 	}
 }
@@ -208,13 +209,16 @@ func TestWhatIsReadOftenLeavesHalfOfTheRoom(t *testing.T) {
 			t.Fatal(err)
 		}
 		usage := NewUsage(limit)
-		m := New(Config{Bucket: &Bucket{Packs: &cold.Tier{}, Usage: usage}, Warm: tier, WarmRoom: room, Now: time.Now})
+		m := New(Config{
+			Bucket: &Bucket{Packs: &cold.Tier{}, Usage: usage}, Warm: tier, WarmRoom: room, Now: time.Now,
+			Sched: sched.New(ledger.New(c)),
+		})
 		usage.Fetched(1, 10, 20)
-		if got := m.toHydrate(c).pack; got != want || usage.MuchRead() != want {
+		if got := m.toHydrate(c, m.st()).Pack; got != want || usage.MuchRead() != want {
 			t.Errorf("within %d bytes pack %d is hydrated, want %d; pack %d is read often", limit, got, want, usage.MuchRead())
 		}
-		m.refuse(1, errStill)
-		if got := m.toHydrate(c).pack; got != 0 {
+		m.refuse(m.st(), 1, errStill)
+		if got := m.toHydrate(c, m.st()).Pack; got != 0 {
 			t.Errorf("pack %d is tried again at once", got)
 		}
 	}
@@ -232,11 +236,13 @@ func TestAWishWithoutRoomWakesOthersOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := New(Config{Bucket: &Bucket{Packs: &cold.Tier{}}, Journal: j, Ledger: l, Warm: tier, WarmRoom: room, Now: time.Now, Stuck: func() error { return nil }})
-	m.mu.looked = true
+	m := New(Config{Bucket: &Bucket{Packs: &cold.Tier{}}, Journal: j, Ledger: l, Warm: tier, WarmRoom: room, Now: time.Now, Sched: sched.New(l)})
+	m.st().Looked = true
 	m.Wish(WishKey{Ordinal: 1}, map[uint64]int64{1: 10}, []uint64{1}, true)
 	for look, before := 1, j.Changed().At(); look <= 3; look++ {
-		if pack := m.planHydrate(); pack != 0 || j.Changed().At() != before+1 {
+		var w sched.Want
+		m.Sched.Update(func(c *catalog.Catalog, st *sched.State) { w = m.toHydrate(c, st) })
+		if pack := m.admit(w); pack != 0 || j.Changed().At() != before+1 {
 			t.Errorf("look %d: pack %d is hydrated, and others were woken %d times", look, pack, j.Changed().At()-before)
 		}
 	}
@@ -245,12 +251,13 @@ func TestAWishWithoutRoomWakesOthersOnce(t *testing.T) {
 // A wish ends before the hydrator lets go of the pack that failed. The bytes of that pack are discarded.
 func TestAFailedWishCountsOnlyWholePacks(t *testing.T) {
 	m := bare(&Bucket{Packs: &cold.Tier{}, Usage: NewUsage(0)})
-	wish := &Wish{hy: m.Hydrator, left: []uint64{2}, sizes: map[uint64]int64{1: 10, 2: 10}}
-	m.mu.hydrate.wishes, m.mu.hydrate.pack, m.mu.hydrate.came = []*Wish{wish}, 2, 7
+	wish := &Wish{hy: m.Hydrator, req: &sched.Wish{Left: []uint64{2}, Sizes: map[uint64]int64{1: 10, 2: 10}}}
+	m.st().Wishes, m.st().Hydrating = []*sched.Wish{wish.req}, 2
+	m.received.Store(7)
 	if done, total := wish.Progress(); done != 17 || total != 20 {
 		t.Errorf("while pack 2 comes: %d of %d bytes, want 17 of 20", done, total)
 	}
-	m.refuse(2, errStill)
+	m.refuse(m.st(), 2, errStill)
 	if done, total := wish.Progress(); done != 10 || total != 20 {
 		t.Errorf("after pack 2 has failed: %d of %d bytes, want 10 of 20", done, total)
 	}

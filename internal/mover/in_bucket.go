@@ -10,6 +10,7 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ctxerr"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/shipped"
 )
 
@@ -47,18 +48,12 @@ func (m *Mover) Look(ctx context.Context) error {
 			told = known.Catalog
 		}
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.mu.told = cmp.Or(m.mu.told, told)
+	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Told = cmp.Or(st.Told, told) })
 	return nil
 }
 
 // told returns the catalog that the head tells of, nil if it is not known. The catalog never changes.
-func (s *shared) told() *catalog.Catalog {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.told
-}
+func (s *shared) told() *catalog.Catalog { return s.Sched.Status().Told }
 
 // InBucket returns a record up to which all records of a stream from seq on are known to be in the bucket. It returns 0
 // if record seq is not. An object that was found missing or damaged does not count.
@@ -70,9 +65,7 @@ func (m *Mover) InBucket(ordinal uint32, seq uint64) (last uint64) {
 		return last
 	}
 	pack, last := m.told().Restores(ordinal, seq) // a piece leaves the tail only after the catalog has its pack
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.mu.confirm.again[pack] || !m.Bucket.Packs.Sound(pack) {
+	if m.Sched.Status().Lacking[pack] || !m.Bucket.Packs.Sound(pack) {
 		return 0
 	}
 	return last
@@ -118,19 +111,22 @@ func (m *Mover) newestUploaded(ordinal uint32) uint64 {
 	return last
 }
 
+// Lacking returns the packs whose objects the bucket should have and lacks, because it is new and being filled, or has
+// lost them. A pack may have been merged since. The caller must not change the result.
+func (m *Mover) Lacking() map[uint64]bool { return m.Sched.Status().Lacking }
+
 // Unnamed returns the packs that have an object, and whose records the head does not reach yet. It leaves out those of
 // Lacking. Before the first look of a life, it knows of none.
 func (m *Mover) Unnamed(c *catalog.Catalog) []uint64 {
-	m.mu.Lock()
-	packs, behind := slices.Collect(maps.Keys(m.mu.uploaded)), m.mu.behind
-	m.mu.Unlock()
-	if behind { // an earlier life has not shipped its last uploads
+	status := m.Sched.Status()
+	packs := slices.Collect(maps.Keys(status.Unshipped))
+	if status.Behind { // an earlier life has not shipped its last uploads
 		packs = nil
 		for o := range c.Stored() {
 			packs = append(packs, o.Pack)
 		}
 	}
-	lacking, reach := m.Lacking(), m.Bucket.Head.State().Head.Reach
+	lacking, reach := status.Lacking, m.Bucket.Head.State().Head.Reach
 	return slices.DeleteFunc(packs, func(pack uint64) bool {
 		f, known := c.PackFile(pack)
 		return !known || !f.Needed || !f.Uploaded || lacking[pack] || c.PlacesIn(pack).Last <= reach

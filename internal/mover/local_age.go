@@ -8,6 +8,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/retention"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // stay is a pack on the local disk that has an object.
@@ -68,7 +69,7 @@ func (s *staying) next(ageMs int64) int64 {
 func (ev *Evictor) Due() int64 { return ev.staying.next(ev.LocalAge.Milliseconds()) }
 
 // outstayed is the pack to evict because it has been on the disk for LocalAge, 0 for none.
-func (ev *Evictor) outstayed(cat *catalog.Catalog) uint64 {
+func (ev *Evictor) outstayed(cat *catalog.Catalog, st *sched.State) uint64 {
 	if ev.LocalAge == 0 || ev.Bucket == nil {
 		return 0
 	}
@@ -95,15 +96,15 @@ func (ev *Evictor) outstayed(cat *catalog.Catalog) uint64 {
 			}
 			continue
 		}
-		switch v := ev.Copies.MayRemove(at, pack); {
+		switch v := ev.Copies.MayRemove(st, at, pack); {
 		case verdicts[v].open:
 			return 0 // the verdicts of the other packs are open too
 		case v == objectUnanswered:
-			s.again = min(s.again, now+ev.Copies.skippedFor(pack).Milliseconds()+1)
+			s.again = min(s.again, now+time.Until(st.SkipUntil[pack]).Milliseconds()+1)
 			i++
 		case v != Spare:
 			i++
-		case ev.Copies.BucketConfirmed():
+		case ev.Copies.BucketConfirmed(st):
 			return pack
 		default:
 			return 0
@@ -114,21 +115,21 @@ func (ev *Evictor) outstayed(cat *catalog.Catalog) uint64 {
 
 // FileOutstays reports whether a hot file is to be removed because its records have been on the disk for LocalAge. The
 // bucket must have the file's pack.
-func (ev *Evictor) FileOutstays(cat *catalog.Catalog, file uint64) bool {
+func (ev *Evictor) FileOutstays(cat *catalog.Catalog, st *sched.State, file uint64) bool {
 	s := &ev.staying
 	s.file = retention.Never
 	if ev.LocalAge == 0 || ev.Bucket == nil || file == 0 {
 		return false
 	}
 	f, _ := cat.File(file)
-	if !ev.Copies.Judge(cat.Location(f.Pack), f.Pack).isNear() {
+	if !ev.Copies.Judge(st, cat.Location(f.Pack), f.Pack).isNear() {
 		return false // the mover wakes the keeper when it has made progress
 	}
 	if due := retention.DueAt(ev.Dates.By(cat.NewestInFile(file)), ev.LocalAge.Milliseconds()); due > ev.nowMs() {
 		s.file = due
 		return false
 	}
-	return ev.Copies.BucketConfirmed()
+	return ev.Copies.BucketConfirmed(st)
 }
 
 // back is when a pack was hydrated, in milliseconds of a clock that now reads nowMs. It is 0 if the pack was not

@@ -8,42 +8,35 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/locator"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 )
 
 // Restock has missing objects uploaded again. It returns those whose records are nowhere on the disk, neither in a pack
 // nor in a hot file.
 func (cs *Copies) Restock(missing []cold.Missing) (nowhere []cold.Missing) {
-	var here []uint64
-	cs.Ledger.Read(func(c *catalog.Catalog) {
+	cs.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
+		var here []uint64
 		for _, o := range missing {
+			st.Beyond[o.ID] = true
 			f, known := c.PackFile(o.ID)
 			if !known { // the pack was merged: its records are in the pack that replaced it
 				here = append(here, o.ID)
 				continue
 			}
-			if f.Evicted && !cs.CanRecut(c, o.ID, f) {
+			if f.Evicted && !st.CanRecut(c, o.ID, f) {
 				nowhere = append(nowhere, o)
 				continue
 			}
 			cs.Bucket.Packs.Judge(o.ID, false) // so that the pack stays, or is cut again
 			if f.Evicted {
-				cs.mu.Lock() // inside the ledger's mutex, so that the pack is not cut again before it is noted
-				cs.mu.lost[o.ID] = fmt.Errorf("%w: %w", packs.ErrDamaged, cold.ErrMissing)
-				cs.mu.Unlock()
+				st.Lost[o.ID] = fmt.Errorf("%w: %w", packs.ErrDamaged, cold.ErrMissing)
 			} else {
 				here = append(here, o.ID)
 			}
 		}
+		st.AddLacking(here...)
 	})
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	for _, o := range missing {
-		cs.mu.hydrate.beyond[o.ID] = true
-	}
-	for _, pack := range here {
-		cs.mu.confirm.again[pack] = true
-	}
 	cs.Wake()
 	return nowhere
 }

@@ -8,11 +8,11 @@
 // # Concurrency
 //
 // Three goroutines make one request each at a time: see porters. Two more delete objects: those of the tail, and
-// strays. Their shared state is in memo, under one mutex that is taken inside the ledger's.
-// Code that plans a removal calls the methods of Copies and Evictor.
+// strays. Their shared state is in package sched. Code that plans a removal calls the methods of Copies and Evictor.
 package mover
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -24,12 +24,13 @@ import (
 	"github.com/aof2/aof/internal/metric"
 	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/retention"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 )
 
 // Mover moves packs between the disk and the bucket. It has a few goroutines beside the coordinator's workers, so that
 // the transfer of a large pack holds up nothing else. Each makes one request at a time. They communicate through the
-// catalog and memo. Without a bucket there are no goroutines, and no pack has a copy elsewhere.
+// catalog and sched.State. Without a bucket there are no goroutines, and no pack has a copy elsewhere.
 type Mover struct {
 	*shared
 	*Copies
@@ -41,7 +42,6 @@ type Mover struct {
 	folding chan struct{} // the token for reading the catalog from the bucket
 	workers sync.WaitGroup
 	took    [moves]metric.Histogram // nanoseconds, of the moves that succeeded
-	moved   mark.Mark               // counts moves done, also those that failed
 	turns   atomic.Uint64           // of all goroutines: see Turns
 }
 
@@ -73,7 +73,7 @@ func New(cfg Config) *Mover {
 }
 
 // Moved counts up with every move, done or failed.
-func (m *Mover) Moved() *mark.Mark { return &m.moved }
+func (m *Mover) Moved() *mark.Mark { return &m.Sched.Moved }
 
 // Took is how long the successful moves of a kind took, in nanoseconds.
 func (m *Mover) Took(k Kind) *metric.Histogram { return &m.took[k] }
@@ -88,7 +88,7 @@ func (m *Mover) Turns() uint64 {
 }
 
 // IsFenced reports whether an error says that the bucket is not this store's, or no longer. After such an error nothing
-// is retried in this life, unless the bucket may not be mounted yet: see memo.unmounted.
+// is retried in this life, unless the bucket may not be mounted yet: see sched.State.Unmounted.
 func IsFenced(err error) bool {
 	for _, final := range []error{cold.ErrFenced, cold.ErrOtherStore, cold.ErrNoHead} {
 		if errors.Is(err, final) {
@@ -102,15 +102,14 @@ func IsFenced(err error) bool {
 // forgotten, except for those of damaged packs.
 func (m *Mover) Retry() {
 	m.Bucket.Packs.RetryNow()
-	m.mu.Lock()
-	m.mu.errs = [moves]error{}
-	m.mu.expectMountLocked()
-	clear(m.mu.confirm.rechecked)
-	clear(m.mu.confirm.skipUntil)
-	m.mu.confirm.vain = 0
-	clear(m.mu.hydrate.vain)
-	m.mu.readAgainLocked()
-	m.mu.Unlock()
+	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.Moves, st.Unanswered = sched.MoveErrors{}, 0
+		expectMount(st)
+		clear(st.Rechecked)
+		clear(st.SkipUntil)
+		clear(st.FetchAfter)
+		retryLost(st)
+	})
 	m.asks.Advance(m.asks.At() + 1)
 }
 
@@ -128,7 +127,7 @@ func (m *Mover) Start() {
 func (m *Mover) Stop() {
 	m.cancel()
 	m.workers.Wait()
-	m.moved.End()
+	m.Sched.Moved.End()
 	m.Hydrator.endWishes()
 }
 
@@ -139,7 +138,7 @@ func (m *Mover) NoteLanding() { _ = m.Bucket.Home.Leave(notes.Landing(m.Bucket.P
 // work plans and acts until it is stopped.
 func (m *Mover) work(p *porter) {
 	owns := p.does.has(Claim)
-	r := retries{m: m, uploads: p.does.has(Upload)}
+	r := retries{m: m}
 	for {
 		m.turns.Add(1)
 		m.Yield(p.name)
@@ -147,22 +146,19 @@ func (m *Mover) work(p *porter) {
 			return // a request that is begun now may or may not be sent
 		}
 		r.forget()
-		if r.uploads {
-			m.uploader.readAgain()
-		}
-		acted, woken := m.Acted.At(), m.woken.At()
+		acted, woken := m.Sched.Acted.At(), m.woken.At()
 		r.planned, r.changed = time.Now(), m.Ledger.Changed().At()
 		if owns && !m.owner.beginAdopting() {
-			m.rest(owns, &r, acted, woken)
+			m.rest(owns, &r, time.Time{}, acted, woken)
 			continue
 		}
-		s := m.state(p, r.failed)
+		s, again := m.state(p, &r)
 		if owns && s.Claimed {
 			_ = m.Bucket.Home.Save() // if this fails, the next life begins its wait anew
 		}
 		move := Plan(s, p.does)
 		if move.Kind == Rest {
-			m.rest(owns, &r, acted, woken)
+			m.rest(owns, &r, again, acted, woken)
 			continue
 		}
 		m.do(move, &r)
@@ -172,89 +168,80 @@ func (m *Mover) work(p *porter) {
 // ByMover is the name of the goroutine that takes the bucket.
 const ByMover = "mover"
 
-// state gathers the input of Plan for a goroutine. failed says which of its moves have failed.
-func (m *Mover) state(p *porter, failed [moves]bool) State {
-	s := State{Failed: failed, Known: true, ToVisit: p.does.has(Visit) && m.owner.toVisit()}
+// state gathers the input of Plan for a goroutine, in one critical section. again is when the goroutine may have work
+// even if nothing changes, or zero.
+func (m *Mover) state(p *porter, r *retries) (s State, again time.Time) {
+	s = State{Failed: r.failed, Known: true}
 	owns, err := p.does.has(Claim), m.Journal.Err()
 	if owns {
 		err = m.Journal.Here()
 	}
-	if err != nil {
-		m.Hydrator.refuseAll(err)
-		return s // nothing is decided any more
-	}
-	if !m.Journal.Supply.Wants().Active {
-		if err := m.Inactive(); err != nil {
-			m.Hydrator.refuseAll(err)
+	decides := err == nil && m.Journal.Supply.Wants().Active // nothing is decided before the first append
+	var want sched.Want
+	hydrates := false
+	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
+		if p.does.has(Upload) {
+			again = retryLostIfDue(st)
 		}
-		return s // nothing is decided before the first append
-	}
-	var owed, changed uint64
-	var outdated bool
-	m.Ledger.Read(func(c *catalog.Catalog) {
-		s.ToUpload = m.Copies.inOrder(c, m.Copies.toUpload(c))
+		if decides {
+			m.gather(c, st, p, &s)
+		} else if err = cmp.Or(err, st.Actions[sched.Activate].Err); err != nil {
+			m.Hydrator.refuseAll(st, err)
+		}
 		if owns {
-			s.ToConfirm, s.ToErase = m.Copies.toConfirm(c), m.owner.toErase(c)
+			s.ToVisit, again = m.owner.toVisit(st), m.ownerDue(st, r.planned)
 		}
-		changed = c.Changed()
-		uncut := m.Uncut(c)
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		owed, s.Lacks = m.Copies.owesLocked(c), m.mu.behind && m.Copies.lacksLocked(c) || m.Copies.firstLocked(c, uncut)
-		outdated = owns && m.Copies.outdatedLocked(c)
+		// Before the bucket's status is known, it is not known which pack may be evicted to make room.
+		if hydrates = decides && p.does.has(Hydrate) && (s.Known || s.Fenced || s.Failed[Look]); hydrates {
+			want = m.Hydrator.toHydrate(c, st)
+		}
 	})
-	m.standing(&s, owed, p)
-	if owns {
-		s.Owes = m.owner.isLate(changed) || s.Owes || outdated || m.owner.renews()
-		s.ToClear = m.owner.toClear()
+	if hydrates {
+		s.ToHydrate = m.Hydrator.admit(want)
 	}
-	// before that, it is not known which pack may be evicted to make room
-	if p.does.has(Hydrate) && (s.Known || s.Fenced || s.Failed[Look]) {
-		s.ToHydrate = m.Hydrator.planHydrate()
-	}
-	return s
+	return s, again
 }
 
-// standing adds to s what this life knows of the bucket. A move of another goroutine counts as failed if its last
-// attempt failed.
-func (m *Mover) standing(s *State, owed uint64, p *porter) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for k, err := range m.mu.errs {
+// gather adds the status of the bucket and the pending changes to s. A move of another goroutine counts as failed if
+// its last attempt failed.
+func (m *Mover) gather(c *catalog.Catalog, st *sched.State, p *porter, s *State) {
+	for k, err := range st.Moves {
 		s.Failed[k] = s.Failed[k] || err != nil && !p.does.has(Kind(k))
 	}
-	s.Fenced, s.Seen, s.Probed, s.Claimed = m.mu.fenced != nil, m.mu.looked, m.mu.probed, m.mu.claimed
-	s.ToConfirmBucket = m.mu.confirm.toConfirmBucket
-	s.Known = m.mu.looked || owed == 0
-	s.Owes = owed > m.mu.shipped
+	owed := owes(c, st)
+	s.Fenced, s.Seen, s.Probed, s.Claimed = st.Fenced != nil, st.Looked, st.Probed, st.Claimed
+	s.Known, s.Owes, s.ToConfirmBucket = st.Looked || owed == 0, owed > st.Shipped, st.ToConfirmBucket
+	s.ToUpload = firstInOrder(c, st, toUpload(c, st))
+	s.Lacks = st.Behind && lacksObjects(c, st) || m.Copies.uploadsFirst(c, st)
+	if p.does.has(Claim) {
+		s.ToConfirm, s.ToErase = m.Copies.toConfirm(c, st), m.owner.toErase(c, st)
+		s.Owes = m.owner.isLate(c, st) || s.Owes || m.Copies.isOutdated(c, st) || m.owner.renews(st)
+		s.ToClear = m.owner.toClear(st)
+	}
 }
 
 // toUpload is the first readable pack that is to be uploaded, 0 for none. Packs that are uploaded again come first.
-func (cs *Copies) toUpload(c *catalog.Catalog) uint64 {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if again := cs.toUploadAgainLocked(c); again != 0 {
+func toUpload(c *catalog.Catalog, st *sched.State) uint64 {
+	if again := toUploadAgain(c, st); again != 0 {
 		return again
 	}
 	for p := range c.PacksToUpload() {
-		if cs.mu.lost[p] == nil {
+		if st.Lost[p] == nil {
 			return p
 		}
 	}
 	return 0
 }
 
-// inOrder returns next, or a pack with older records that the bucket lacks: then that one has to be uploaded first. Ids
-// do not give the order of records, because a pack that is merged or cut again gets a new id.
-func (cs *Copies) inOrder(c *catalog.Catalog, next uint64) uint64 {
+// firstInOrder returns next, or a pack with older records that the bucket lacks: then that one has to be uploaded
+// first. Ids do not give the order of records, because a pack that is merged or cut again gets a new id.
+func firstInOrder(c *catalog.Catalog, st *sched.State, next uint64) uint64 {
 	if next == 0 || c.Location(next).Uploaded || !c.AddsRecords(next) {
 		return next
 	}
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
 	oldest := c.NewestFile(next)
 	for p := range c.PacksToUpload() {
-		if file := c.NewestFile(p); file < oldest && cs.mu.lost[p] == nil && c.AddsRecords(p) {
+		if file := c.NewestFile(p); file < oldest && st.Lost[p] == nil && c.AddsRecords(p) {
 			next, oldest = p, file
 		}
 	}
@@ -263,7 +250,7 @@ func (cs *Copies) inOrder(c *catalog.Catalog, next uint64) uint64 {
 
 // do makes one move and records its outcome.
 func (m *Mover) do(move Move, r *retries) {
-	adoptions := m.adoptions()
+	adoptions := m.Sched.Status().Adoptions
 	begin := time.Now()
 	detail, err := m.act(move)
 	if err == nil {
@@ -274,31 +261,20 @@ func (m *Mover) do(move Move, r *retries) {
 	if passed || r.overtaken() {
 		failed = nil // the next move may succeed, or the store is closing and waiting callers are told so
 	}
-	m.mu.Lock()
-	news := !m.repeatsLocked(move.Kind, failed)
-	m.mu.errs[move.Kind] = failed
-	if !passed {
-		m.mu.met[move.Kind] = trouble{err, m.now()}
-	}
-	if move.Kind == Visit {
-		news = m.mu.visit.ended(m.now(), err)
-	}
-	switch {
-	// the bucket may be repaired, and a visit changes nothing
-	case move.Kind == Visit && err != nil && !errors.Is(err, cold.ErrFenced):
-		m.mu.confirm.bucketSeen = moment{}
-		clear(m.mu.confirm.seen) // earlier sightings of objects no longer count
-	case IsFenced(err):
-		if !m.mu.adopt && m.mu.adoptions == adoptions { // otherwise an adoption is ending the fence, or has ended it
-			m.mu.fenced = err
-			m.mu.unmounted = move.Kind == Look && errors.Is(err, cold.ErrNoHead) && adoptions == 0 && m.Bucket.Lease == nil
+	var news bool
+	var moved uint64
+	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		news = !m.repeats(st, move.Kind, failed)
+		if st.Moves[move.Kind] = failed; !passed {
+			st.Troubles[move.Kind] = sched.Trouble{Err: err, At: m.now()}
 		}
-	case err == nil && (move.Kind == Claim || move.Kind == Ship || move.Kind == ConfirmBucket):
-		m.Copies.confirmBucketLocked()
-	}
-	m.mu.moves++
-	moved := m.mu.moves
-	m.mu.Unlock()
+		if move.Kind == Visit {
+			news = st.Visits.Ended(m.now(), err)
+		}
+		m.learn(st, move.Kind, err, adoptions)
+		st.MoveCount++
+		moved = st.MoveCount
+	})
 	if move.Kind != Hydrate && move.Kind != Visit { // these two are not retried: their callers get the error
 		r.failed[move.Kind] = failed != nil
 		r.pause(failed)
@@ -307,9 +283,26 @@ func (m *Mover) do(move Move, r *retries) {
 	if (detail != "" || err != nil) && news && !stopped {
 		m.Event(Event{move, detail, err})
 	}
-	m.moved.Advance(moved)
+	m.Sched.Moved.Advance(moved)
 	m.Wake()                   // the other goroutines may have waited for this move
 	m.Journal.FilesMayBeFree() // packs may be evicted, or it is known now that none will be
+}
+
+// learn records what the result of a move shows about the bucket. adoptions is their count when the move began.
+func (m *Mover) learn(st *sched.State, k Kind, err error, adoptions int) {
+	switch {
+	// the bucket may be repaired, and a visit changes nothing
+	case k == Visit && err != nil && !errors.Is(err, cold.ErrFenced):
+		st.BucketSeen = sched.Moment{}
+		clear(st.Confirmed) // earlier sightings of objects no longer count
+	case IsFenced(err):
+		if !st.Adopt && st.Adoptions == adoptions { // otherwise an adoption is ending the fence, or has ended it
+			st.Fenced = err
+			st.Unmounted = k == Look && errors.Is(err, cold.ErrNoHead) && adoptions == 0 && m.Bucket.Lease == nil
+		}
+	case err == nil && (k == Claim || k == Ship || k == ConfirmBucket):
+		m.Copies.noteBucketConfirmed(st)
+	}
 }
 
 // act makes one move.

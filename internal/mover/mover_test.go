@@ -141,7 +141,8 @@ func TestAPackStaysUntilItsUploadIsShipped(t *testing.T) {
 		s.bucket.SetScript(nil)
 		livestore.Pass(5 * time.Minute)
 		if s.Evict(4); !s.Ledger.Location(4).Evicted {
-			t.Errorf("shipped, and it stays: %s", s.Mover.Why(s.Ledger.Location(4), 4))
+			_, why := s.Mover.Verdict(4)
+			t.Errorf("shipped, and it stays: %s", why)
 		}
 	})
 }
@@ -221,7 +222,7 @@ func TestAWishEndsWithItsPacksOrWithTheReason(t *testing.T) {
 					(done == size) != came || s.Ledger.Location(2).Evicted == came {
 					t.Errorf("%v, want %v; %d of %d bytes, %v are evicted", wish.Err(), row.want, done, total, s.evicted())
 				}
-				if s.Mover.Ended(key) != wish || s.Mover.Ended(key) != nil || s.Mover.IsWanted(2) {
+				if got := s.Mover.Ended(key); got == nil || *got != *wish || s.Mover.Ended(key) != nil || s.Mover.IsWanted(2) {
 					t.Error("a caller that did not wait must get the outcome exactly once")
 				}
 			})

@@ -6,7 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/mover"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit/livestore"
 )
@@ -43,7 +45,7 @@ func TestAPackThatComesBackDuringAConfirmIsUploadedAgain(t *testing.T) {
 		livestore.Pass(2 * time.Hour)
 		s.deleteObject(t, 3)
 		s.slowDown()
-		s.Mover.MayRemove(s.Ledger.Location(3), 3) // as before its hot file is recycled
+		s.Mover.AskAhead(func(*catalog.Catalog, *sched.State) uint64 { return 3 }) // as before its hot file is recycled
 		synctest.Wait()
 		s.Mover.Bucket.Packs.Judge(3, false) // as a read does
 		s.Journal.FilesMayBeFree()
@@ -90,8 +92,8 @@ func TestAnUploadThatIsDecidedDuringAShipIsNotShippedByIt(t *testing.T) {
 		close(head)
 		synctest.Wait()
 		at := s.Ledger.Location(4)
-		if !at.Uploaded || s.Mover.Shipped() == before || s.Mover.Judge(at, 4) == mover.Spare {
-			t.Errorf("%+v: shipped %d, then %d; %s", at, before, s.Mover.Shipped(), s.Mover.Why(at, 4))
+		if v, why := s.Mover.Verdict(4); !at.Uploaded || s.Mover.Shipped() == before || v == mover.Spare {
+			t.Errorf("%+v: shipped %d, then %d; %s", at, before, s.Mover.Shipped(), why)
 		}
 	})
 }

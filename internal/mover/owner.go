@@ -6,6 +6,7 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/notes"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 )
 
@@ -55,14 +56,12 @@ func (o *owner) look() (take catalog.Claimed, err error) {
 			return take, err
 		}
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if !o.mu.looked {
-		o.mu.looked, o.mu.shipped, o.mu.behind = true, state.Shipped, owed > state.Shipped
-		for _, pack := range state.Missing {
-			o.mu.confirm.again[pack] = true
+	o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		if !st.Looked {
+			st.Looked, st.Shipped, st.Behind = true, state.Shipped, owed > state.Shipped
+			st.AddLacking(state.Missing...)
 		}
-	}
+	})
 	return take, nil
 }
 
@@ -95,20 +94,16 @@ func (o *owner) claim() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	o.mu.Lock()
-	o.mu.claimed = true
-	o.mu.Unlock()
+	o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Claimed = true })
 	return fmt.Sprintf("with fencing token %016x", claim), nil
 }
 
 // Adopt makes the mover take the bucket for this directory, even from another owner. The adoption is complete once all
 // earlier decisions are shipped.
 func (m *Mover) Adopt() {
-	m.Ledger.Read(func(c *catalog.Catalog) {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.mu.adopt, m.mu.wanted = true, max(1, c.LastSeq()) // the first decision may be the claim
-		m.mu.fenced, m.mu.looked, m.mu.claimed, m.mu.shipped = nil, false, false, 0
+	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
+		st.Adopt, st.Wanted = true, max(1, c.LastSeq()) // the first decision may be the claim
+		st.Fenced, st.Looked, st.Claimed, st.Shipped = nil, false, false, 0
 	})
 	m.Retry()
 }
@@ -116,16 +111,18 @@ func (m *Mover) Adopt() {
 // beginAdopting forgets what this life knows of the bucket, if an adoption was requested. It returns false while the
 // adoption has to wait for a running upload.
 func (o *owner) beginAdopting() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if !o.mu.adopt || o.mu.sending != 0 {
-		return !o.mu.adopt
+	var asked, begins bool
+	o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		if asked, begins = st.Adopt, st.Adopt && st.Sending == 0; begins {
+			st.Adopt, st.Adoptions = false, st.Adoptions+1
+			st.Looked, st.Claimed, st.Shipped = false, false, 0 // a move may have ended since
+		}
+	})
+	if begins {
+		o.adopts, o.taking = true, 0
+		o.Bucket.Head.Release() // not under the lock: it waits for a running request
 	}
-	o.mu.adopt, o.adopts, o.taking = false, true, 0
-	o.mu.adoptions++
-	o.mu.looked, o.mu.claimed, o.mu.shipped = false, false, 0 // a move may have ended since
-	o.Bucket.Head.Release()
-	return true
+	return begins || !asked
 }
 
 // takeBack takes the bucket from its present owner, and ships the whole catalog.
@@ -148,9 +145,7 @@ func (o *owner) takeBack(claim, epoch uint64) error {
 		o.Bucket.Home.Confirm()
 	}
 	o.adopts = false
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.toldLocked(cat)
+	o.noteShipped(cat)
 	return nil
 }
 
@@ -172,8 +167,6 @@ func (o *owner) probe() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.mu.probed = true
+	o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Probed = true })
 	return found, nil
 }

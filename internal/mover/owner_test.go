@@ -7,8 +7,10 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys/memfs"
+	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
 )
@@ -16,7 +18,7 @@ import (
 // Packs are merged in the bucket where this life has taken it, and it has all of them and was told so.
 func TestWhenPacksMayBeMergedInTheBucket(t *testing.T) {
 	c := uploadedPacks(t)
-	if bare(nil).IsQuiet(c) {
+	if m := bare(nil); m.IsQuiet(c, m.st()) {
 		t.Error("without a bucket")
 	}
 	for _, row := range []struct {
@@ -25,16 +27,16 @@ func TestWhenPacksMayBeMergedInTheBucket(t *testing.T) {
 		want bool
 	}{
 		{"all is done", func(*Mover) {}, true},
-		{"a pack waits to be uploaded", func(m *Mover) { delete(m.mu.lost, 6) }, false},
-		{"the bucket was not taken in this life", func(m *Mover) { m.mu.claimed = false }, false},
-		{"it is somebody else's", func(m *Mover) { m.mu.fenced = errStill }, false},
-		{"it was not looked at", func(m *Mover) { m.mu.looked = false }, false},
-		{"it was not told of a pack", func(m *Mover) { m.mu.uploaded[5] = 1 }, false},
-		{"it is away", func(m *Mover) { m.mu.errs[Ship] = errStill }, false},
+		{"a pack waits to be uploaded", func(m *Mover) { delete(m.st().Lost, 6) }, false},
+		{"the bucket was not taken in this life", func(m *Mover) { m.st().Claimed = false }, false},
+		{"it is somebody else's", func(m *Mover) { m.st().Fenced = errStill }, false},
+		{"it was not looked at", func(m *Mover) { m.st().Looked = false }, false},
+		{"it was not told of a pack", func(m *Mover) { m.st().AddUnshipped(5, 1) }, false},
+		{"it is away", func(m *Mover) { m.st().Moves[Ship] = errStill }, false},
 	} {
 		m := bare(&Bucket{Packs: &cold.Tier{}})
-		m.mu.looked, m.mu.claimed, m.mu.lost[6] = true, true, errStill
-		if row.set(m); m.IsQuiet(c) != row.want {
+		m.st().Looked, m.st().Claimed, m.st().Lost[6] = true, true, errStill
+		if row.set(m); m.IsQuiet(c, m.st()) != row.want {
 			t.Errorf("%s: %v", row.name, !row.want)
 		}
 	}
@@ -51,18 +53,18 @@ func TestWhatIsBeingMergedIsNotErased(t *testing.T) {
 	}
 	erased := func(what string, want uint64) {
 		t.Helper()
-		if got := m.owner.toErase(c); got != want {
+		if got := m.owner.toErase(c, m.st()); got != want {
 			t.Errorf("%s: pack %d is erased next, want %d", what, got, want)
 		}
 	}
 	erased("nothing is retired", 0)
 	apply(catalog.Merging{Pack: 7})
-	m.SetMerging(7)
+	m.st().Merges.InBucket = 7
 	erased("one is being made", 0)
 	apply(catalog.Merging{Pack: 8})
 	m.owner.erased = 8
 	erased("another one came to nothing", 8)
-	m.SetMerging(0)
+	m.st().Merges.InBucket = 0
 	erased("both did", 7)
 }
 
@@ -77,12 +79,12 @@ func TestWhatTravelledIsErased(t *testing.T) {
 		}
 	}
 	m := bare(&Bucket{Packs: &cold.Tier{}, Home: notes.OpenHome(memfs.New(1), 1, time.Now)})
-	m.mu.sending = 6
-	if pack := m.owner.toErase(c); pack != 0 {
+	m.st().Sending = 6
+	if pack := m.owner.toErase(c, m.st()); pack != 0 {
 		t.Errorf("pack %d is erased while 6 travels", pack)
 	}
-	m.mu.sending = 0
-	if pack := m.owner.toErase(c); pack != 6 {
+	m.st().Sending = 0
+	if pack := m.owner.toErase(c, m.st()); pack != 6 {
 		t.Errorf("pack %d is erased, not 6", pack)
 	}
 }
@@ -97,7 +99,7 @@ func bare(b *Bucket) *Mover {
 	if err != nil {
 		panic(err)
 	}
-	return New(Config{Bucket: b, Warm: tier, Now: time.Now})
+	return New(Config{Bucket: b, Warm: tier, Sched: sched.New(ledger.New(catalog.New())), Now: time.Now})
 }
 
 var errStill = errors.New("stopped")

@@ -1,5 +1,7 @@
 package mover
 
+import "github.com/aof2/aof/internal/sched"
+
 // Move is something the mover can do next: work on the bucket.
 type Move struct {
 	Kind Kind
@@ -7,23 +9,23 @@ type Move struct {
 }
 
 // Kind names a Move.
-type Kind uint8
+type Kind = sched.MoveKind
 
 // The kinds of moves, most urgent first.
 const (
-	Rest          Kind = iota // nothing: until something changes
-	Look                      // it is not known what the bucket has been told
-	Confirm                   // the bucket is to confirm a pack
-	Visit                     // a caller wants to know whether the bucket is there
-	Probe                     // before the first change in this life: does the bucket do what the store relies on?
-	Claim                     // the probe has passed: the bucket is to be taken
-	Ship                      // decisions are waiting to be shipped
-	ConfirmBucket             // the bucket is to show that it is there and still this store's
-	Upload                    // a pack has no object
-	Erase                     // the object of a dropped pack is still there, or an old snapshot
-	Hydrate                   // an evicted pack is wanted on the disk
-	Arrive                    // the store has come from elsewhere: no move, but an event
-	moves
+	Rest          = sched.Rest
+	Look          = sched.Look
+	Confirm       = sched.Confirm
+	Visit         = sched.Visit
+	Probe         = sched.Probe
+	Claim         = sched.Claim
+	Ship          = sched.Ship
+	ConfirmBucket = sched.ConfirmBucket
+	Upload        = sched.Upload
+	Erase         = sched.Erase
+	Hydrate       = sched.Hydrate
+	Arrive        = sched.Arrive
+	moves         = sched.MoveKinds
 )
 
 // State is all that the next move depends on.

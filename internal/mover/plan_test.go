@@ -91,7 +91,8 @@ func TestMovesSideBySide(t *testing.T) {
 // A bucket that nothing is known of, and that needs to be told of nothing, is not even
 // looked at: nobody is to wait for it.
 func TestABucketThatIsNotLookedAtIsNotAtWork(t *testing.T) {
-	if _, working := bare(&Bucket{}).Outlook(catalog.New()); working {
+	m := bare(&Bucket{})
+	if _, working := m.Outlook(catalog.New(), m.st()); working {
 		t.Error("who needs room waits for a bucket that nothing is done with")
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
@@ -28,41 +29,41 @@ func (hy *Hydrator) Lacks(at catalog.Location, pack uint64) bool {
 // bringer makes the file of a pack from the bytes that fetch puts: warm.Tier.Hydrate, or Repair.
 type bringer func(k packs.Known, sum [32]byte, pass warm.Pass, fetch warm.Fetch) error
 
-// toRepairLocked is a pack that is not whole on the disk, and may become whole from its object. If packs are hydrated
+// toRepair is a pack that is not whole on the disk, and may become whole from its object. If packs are hydrated
 // only on request, there is none.
-func (hy *Hydrator) toRepairLocked(c *catalog.Catalog) want {
+func (hy *Hydrator) toRepair(c *catalog.Catalog, st *sched.State) sched.Want {
 	if hy.Bucket.Usage == nil {
-		return want{}
+		return sched.Want{}
 	}
 	for _, pack := range hy.Warm.Doubted() {
 		f, _ := c.PackFile(pack)
-		if f.Needed && f.Uploaded && !f.Evicted && hy.Bucket.Packs.Sound(pack) && !time.Now().Before(hy.mu.hydrate.vain[pack]) {
-			return want{pack, f.Size, false}
+		if f.Needed && f.Uploaded && !f.Evicted && hy.Bucket.Packs.Sound(pack) && !time.Now().Before(st.FetchAfter[pack]) {
+			return sched.Want{Pack: pack, Size: f.Size}
 		}
 	}
 	for _, pack := range hy.Bucket.Packs.Doubted() {
-		if h := &hy.mu.hydrate; h.beyond[pack] || time.Now().Before(h.vain[pack]) {
+		if st.Beyond[pack] || time.Now().Before(st.FetchAfter[pack]) {
 			continue
 		}
 		f, _ := c.PackFile(pack)
 		evicting := f.Evicted && !hy.Warm.Away(pack)
 		if f.Needed && hy.Lacks(f.Location, pack) && !evicting && !c.Weight(pack).Hot { // a hot file is cut again
-			return want{pack, f.Size, true}
+			return sched.Want{Pack: pack, Size: f.Size, Asked: true}
 		}
 	}
-	return want{}
+	return sched.Want{}
 }
 
-// notComeLocked notes that a pack could not be fetched, so that repairs leave it alone for repairAgain. If its object
+// noteNotFetched notes that a pack could not be fetched, so that repairs leave it alone for repairAgain. If its object
 // is damaged, they leave it alone for a year, which means until a caller asks for it.
-func (hy *Hydrator) notComeLocked(pack uint64, err error) {
+func noteNotFetched(st *sched.State, pack uint64, err error) {
 	again := time.Now().Add(repairAgain)
 	if errors.Is(err, packs.ErrDamaged) {
 		again = again.AddDate(1, 0, 0)
-		hy.mu.hydrate.beyond[pack] = true
+		st.Beyond[pack] = true
 	}
-	maps.DeleteFunc(hy.mu.hydrate.vain, func(_ uint64, at time.Time) bool { return !time.Now().Before(at) })
-	hy.mu.hydrate.vain[pack] = again
+	maps.DeleteFunc(st.FetchAfter, func(_ uint64, at time.Time) bool { return !time.Now().Before(at) })
+	st.FetchAfter[pack] = again
 }
 
 // repaired settles a pack that came from the bucket and is whole on the disk again.

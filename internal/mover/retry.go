@@ -3,7 +3,9 @@ package mover
 import (
 	"time"
 
+	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/pace"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // The pauses after failures: the first, the longest, and the longest while appends find no room.
@@ -16,7 +18,6 @@ const (
 // retries is the failed moves of one of the mover's goroutines, and when to retry them.
 type retries struct {
 	m       *Mover
-	uploads bool // the goroutine is the uploader
 	failed  [moves]bool
 	pauses  int       // failures since the last success
 	planned time.Time // when the state for the last plan was gathered
@@ -52,13 +53,11 @@ func (r *retries) overtaken() bool { return r.m.asks.At() != r.heard }
 // at is when failed moves are retried. While appends find no room, only a bucket that answers can make room, so the
 // retry comes sooner, however long the bucket has been away. It also comes sooner for a watcher: see visit.go.
 func (r *retries) at() (at time.Time, hurries bool) {
-	r.m.mu.Lock()
-	hurried := r.m.mu.visit.hurried.at
-	r.m.mu.Unlock()
-	if hurried.After(r.tried) {
+	status := r.m.Sched.Status()
+	if hurried := status.Visits.Hurried.Time; hurried.After(r.tried) {
 		return hurried, true
 	}
-	if r.soon.Before(r.again) && r.m.LastFailure() != nil && r.m.Full() {
+	if r.soon.Before(r.again) && status.Moves.Failure() != nil && status.NoSpace(sched.Prepare) {
 		return r.soon, true
 	}
 	return r.again, false
@@ -78,48 +77,40 @@ func (r *retries) forget() {
 		return
 	}
 	if r.failed[Look] {
-		r.m.mu.Lock()
-		r.m.mu.expectMountLocked()
-		r.m.mu.Unlock()
+		r.m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { expectMount(st) })
 	}
 	if r.failed = [moves]bool{}; hurries {
 		r.m.Bucket.Packs.RetrySoon()
 	}
 }
 
-// expectMountLocked lifts the fence of a bucket that had no manifest when it was first read, so that it is read again.
-func (n *memo) expectMountLocked() {
-	if n.unmounted {
-		n.fenced, n.unmounted = nil, false
+// expectMount lifts the fence of a bucket that had no manifest when it was first read, so that it is read again.
+func expectMount(st *sched.State) {
+	if st.Unmounted {
+		st.Fenced, st.Unmounted = nil, false
 	}
 }
 
-// looksAt is when there may be work again, zero if only another goroutine can bring work.
-func (m *Mover) looksAt(owns bool, r *retries) (at time.Time) {
-	if r.failed != [moves]bool{} {
-		at, _ = r.at()
-	}
-	if r.uploads {
-		m.mu.Lock()
-		at = pace.Earliest(at, m.mu.again)
-		m.mu.Unlock()
-	}
-	if !owns {
-		return at
-	}
-	at = pace.Earliest(at, m.asksAgainAt(r.planned))
+// ownerDue is when the owner has work after the plan that began at planned, zero if it has none without a change.
+func (m *Mover) ownerDue(st *sched.State, planned time.Time) time.Time {
+	at := m.asksAgainAt(st, planned)
 	for _, due := range []time.Time{m.owner.late, m.owner.unerasable.until} {
-		if due.After(r.planned) { // the last plan came after an earlier time, and found nothing to do
+		if due.After(planned) { // the last plan came after an earlier time, and found nothing to do
 			at = pace.Earliest(at, due)
 		}
 	}
 	return at
 }
 
-// rest sleeps until a worker has acted, a decision or a request has come, or failed moves may be retried.
-func (m *Mover) rest(owns bool, r *retries, acted, woken uint64) {
+// rest sleeps until a worker has acted, a decision or a request has come, failed moves may be retried, or the time
+// due has come.
+func (m *Mover) rest(owns bool, r *retries, due time.Time, acted, woken uint64) {
+	if r.failed != [moves]bool{} {
+		retry, _ := r.at()
+		due = pace.Earliest(due, retry)
+	}
 	var again <-chan time.Time
-	if due := m.looksAt(owns, r); !due.IsZero() {
+	if !due.IsZero() {
 		t := time.NewTimer(time.Until(due))
 		defer t.Stop()
 		again = t.C
@@ -128,7 +119,7 @@ func (m *Mover) rest(owns bool, r *retries, acted, woken uint64) {
 	if owns {
 		changes = m.owner.changes(r.changed)
 	}
-	done, broken := m.Acted.Reached(acted+1), m.Journal.Failed()
+	done, broken := m.Sched.Acted.Reached(acted+1), m.Journal.Failed()
 	if m.Journal.Err() != nil {
 		broken = nil
 	}
@@ -140,7 +131,7 @@ func (m *Mover) rest(owns bool, r *retries, acted, woken uint64) {
 	case <-changes:
 	case <-again:
 	case <-done:
-		if m.Acted.Ended() {
+		if m.Sched.Acted.Ended() {
 			<-m.ctx.Done()
 		}
 	}

@@ -1,10 +1,10 @@
 package mover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/aof2/aof/internal/budget"
@@ -16,6 +16,7 @@ import (
 	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tail"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
@@ -26,6 +27,7 @@ type Config struct {
 	Bucket   *Bucket // nil if there is none
 	Journal  *journal.Journal
 	Ledger   *ledger.Ledger
+	Sched    *sched.Scheduler
 	Warm     *warm.Tier
 	WarmRoom *budget.Disk // the disk space of packs; nil if it is not counted
 	Store    [16]byte
@@ -35,16 +37,8 @@ type Config struct {
 	Event    func(Event)
 	Yield    func(who string) // lets others run before the goroutine of that name
 
-	// From the coordinator's workers:
-	// accepts a decision and waits until it is durable
-	Decide   func(who string, build func(*catalog.Catalog) (catalog.Decision, error)) error
-	Acted    *mark.Mark                      // counts the workers' actions
-	Inactive func() error                    // why nothing can be decided in this life
-	Stuck    func() error                    // why no pack could be removed from the disk
-	Uncut    func(c *catalog.Catalog) uint64 // the oldest complete hot file that is to become a pack, 0 for none
-	Full     func() bool                     // whether appends find no room
-	// whether a pack can be cut again from a hot file
-	CanRecut func(c *catalog.Catalog, pack uint64, f catalog.PackFile) bool
+	// Decide accepts a decision and waits until it is durable.
+	Decide func(who string, build func(*catalog.Catalog) (catalog.Decision, error)) error
 }
 
 // Bucket is where packs are uploaded to.
@@ -73,63 +67,10 @@ type shared struct {
 	head   chan struct{} // the token for the head of the bucket
 	asks   mark.Mark     // counts how often another attempt was asked for
 	woken  mark.Mark     // counts calls of Wake
-	mu     memo
-}
-
-// memo is the state that the mover's goroutines share with each other and with callers. Its mutex is taken inside the
-// ledger's.
-type memo struct {
-	sync.Mutex
-	moves    uint64           // see Mover.moved
-	looked   bool             // the head was read in this life, so shipped is valid
-	shipped  uint64           // the last decision that was shipped
-	told     *catalog.Catalog // as of that decision; nil before Look or the first ship
-	toldOpen uint64           // the hot file that was open then
-	wanted   uint64           // the decision up to which a caller wants decisions shipped
-	renews   uint64           // snapshots from before this decision are to be replaced: see Renew
-	behind   bool             // not every upload of earlier lives was shipped
-	// packs with records of hot files below this one are uploaded before the next ship, 0 for none
-	first    uint64
-	uploaded map[uint64]uint64 // the uploads of this life that are not shipped yet: by pack, the seq of the decision
-	sending  uint64            // the pack that is being uploaded, 0 for none
-	repaired bool              // that pack was made whole on the disk since its upload began
-	lost     map[uint64]error  // packs that cannot be read for their upload, and why
-	again    time.Time         // when lost packs that may be whole are retried, zero if there are none
-	recut    uint64            // the pack that is being cut again, 0 for none
-	yields   map[uint64]bool   // hot files that may be removed although their packs lack records: see LetGo
-	merges   uint64            // the pack that is being merged in the bucket, 0 for none
-	hurried  int               // how many callers wait for retired objects to be empty or erased
-	emptied  map[uint64]bool   // dropped packs whose objects were to be emptied, and whether they were
-	probed   bool              // the bucket has passed the probe
-	claimed  bool
-	fenced   error
-	errs     [moves]error   // of the last move of each kind
-	met      [moves]trouble // like errs, but kept while the move is retried
-	flush    trouble        // of the last Flush
-	hydrate  hydrations
-	confirm  confirmations
-	visit    visiting
-
-	adopt     bool // a caller has asked to adopt the bucket
-	adoptions int  // how many adoptions were begun
-	unmounted bool // fenced only says that no manifest was found yet: the bucket's disk may be mounted later
-}
-
-// note sets a field of the memo, and reports whether its value changed.
-func note[T comparable](n *memo, at *T, says T) (news bool) {
-	n.Lock()
-	defer n.Unlock()
-	news = *at != says
-	*at = says
-	return news
 }
 
 func newShared(cfg Config) *shared {
 	s := &shared{Config: cfg, head: make(chan struct{}, 1)}
-	s.mu.uploaded, s.mu.lost = map[uint64]uint64{}, map[uint64]error{}
-	s.mu.emptied, s.mu.yields = map[uint64]bool{}, map[uint64]bool{}
-	s.mu.hydrate.vain, s.mu.hydrate.beyond = map[uint64]time.Time{}, map[uint64]bool{}
-	s.mu.confirm = newConfirmations()
 	if b := cfg.Bucket; b != nil {
 		s.Tail = tail.NewWriter(cfg.Journal, cfg.Ledger, b.Packs, b.Head)
 		if b.Usage != nil {
@@ -151,18 +92,11 @@ func (s *shared) Wake() { s.woken.Advance(s.woken.At() + 1) }
 
 func (s *shared) nowMs() int64 { return s.Now().UnixMilli() }
 
-// moment is when the bucket was seen in some state, by two clocks. The monotonic clock never jumps, but stands still
-// while the machine sleeps. The wall clock includes that sleep.
-type moment struct {
-	at     time.Time
-	wallMs int64
-}
-
-func (s *shared) now() moment { return moment{time.Now(), s.nowMs()} }
+func (s *shared) now() sched.Moment { return sched.Moment{Time: time.Now(), WallMs: s.nowMs()} }
 
 // within reports whether less than d has passed since at, by both clocks.
-func (s *shared) within(at moment, d time.Duration) bool {
-	return time.Since(at.at) < d && s.nowMs()-at.wallMs < d.Milliseconds()
+func (s *shared) within(at sched.Moment, d time.Duration) bool {
+	return time.Since(at.Time) < d && s.nowMs()-at.WallMs < d.Milliseconds()
 }
 
 // packFile is what the catalog says of a pack now.
@@ -209,9 +143,7 @@ func (s *shared) RemoveIfGivenUp(pack uint64) error {
 
 // sends notes which pack is being uploaded, 0 for none.
 func (s *shared) sends(pack uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.mu.sending, s.mu.repaired = pack, false
+	s.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Sending, st.Repaired = pack, false })
 }
 
 // withHead calls do, with retries, while it holds the token for the head: one goroutine at a time may use the head.
@@ -237,19 +169,7 @@ func (s *shared) decide(build func(*catalog.Catalog) (catalog.Decision, error)) 
 
 // LastFailure is the first error among the last attempts to look, confirm, probe, claim, upload and ship. It is nil if
 // they all succeeded.
-func (s *shared) LastFailure() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.failureLocked()
-}
-
-func (s *shared) failureLocked() error { return firstOf(&s.mu.errs) }
-
-// trouble is the error of a move, and its time.
-type trouble struct {
-	err error
-	at  moment
-}
+func (s *shared) LastFailure() error { return s.Sched.Status().Moves.Failure() }
 
 // troubled is how long the error of a move counts while its retry is pending. A move that is not retried by then is no
 // longer needed.
@@ -258,91 +178,31 @@ const troubled = 5 * time.Minute
 // Trouble is LastFailure for monitoring: asking for a retry, even every second, does not clear it. erasing is the same
 // for the erasure of retired objects.
 func (s *shared) Trouble() (uploading, erasing error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	met := s.mu.errs
-	for k, t := range s.mu.met {
-		if met[k] == nil && t.err != nil && s.within(t.at, troubled) {
-			met[k] = t.err
+	status := s.Sched.Status()
+	recent := func(t sched.Trouble) error {
+		if t.Err != nil && s.within(t.At, troubled) {
+			return t.Err
 		}
+		return nil
 	}
-	if uploading = firstOf(&met); uploading == nil && s.mu.flush.err != nil && s.within(s.mu.flush.at, troubled) {
-		uploading = s.mu.flush.err
+	met := status.Moves
+	for k, t := range status.Troubles {
+		met[k] = cmp.Or(met[k], recent(t))
 	}
-	return uploading, met[Erase]
-}
-
-func firstOf(errs *[moves]error) error {
-	for _, k := range []Kind{Look, Confirm, Probe, Claim, Upload, Ship} {
-		if errs[k] != nil {
-			return errs[k]
-		}
-	}
-	return nil
+	return cmp.Or(met.Failure(), recent(status.Flush)), met[Erase]
 }
 
 // Alone reports whether packs can only be kept on the local disk: there is no bucket, or uploads fail for now.
-func (s *shared) Alone() bool {
-	if s.Bucket == nil {
-		return true
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.fenced != nil || s.failureLocked() != nil
-}
+func (s *shared) Alone() bool { return s.Bucket == nil || s.Sched.Status().CutOff() }
 
 // LastError is the error of the last move of a kind, nil if it succeeded.
-func (s *shared) LastError(k Kind) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.errs[k]
-}
+func (s *shared) LastError(k Kind) error { return s.Sched.Status().Moves[k] }
 
 // Fenced is why the bucket is not changed any more in this life, nil when it may be.
-func (s *shared) Fenced() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.fenced
-}
-
-// adoptions is how many adoptions of the bucket were begun in this life.
-func (s *shared) adoptions() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.adoptions
-}
+func (s *shared) Fenced() error { return s.Sched.Status().Fenced }
 
 // Shipped is the last decision that the bucket has been told of, as far as is known.
-func (s *shared) Shipped() uint64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.shipped
-}
+func (s *shared) Shipped() uint64 { return s.Sched.Status().Shipped }
 
 // looked reports whether this life knows what was shipped to the bucket, and has checked it for missing objects.
-func (s *shared) looked() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.looked
-}
-
-// SetMerging notes which pack is being merged in the bucket, 0 for none. Its object is not erased meanwhile.
-func (s *shared) SetMerging(pack uint64) { note(&s.mu, &s.mu.merges, pack) }
-
-// SetRecut notes which pack is being cut again, 0 for none.
-func (s *shared) SetRecut(pack uint64) {
-	if s.Bucket == nil {
-		return
-	}
-	note(&s.mu, &s.mu.recut, pack)
-}
-
-// Lost is why a pack cannot be read for its upload, nil if no reason is known.
-func (s *shared) Lost(pack uint64) error {
-	if s.Bucket == nil {
-		return nil
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.lost[pack]
-}
+func (s *shared) looked() bool { return s.Sched.Status().Looked }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 )
 
@@ -13,9 +14,9 @@ import (
 // ships all decisions of that time.
 const tellsWithin = time.Minute
 
-// isLate reports whether it is time to ship the decisions up to changed, because no other ship has included them.
-func (o *owner) isLate(changed uint64) bool {
-	switch shipped := o.Shipped(); {
+// isLate reports whether it is time to ship the latest changes, because no other ship has included them.
+func (o *owner) isLate(c *catalog.Catalog, st *sched.State) bool {
+	switch shipped, changed := st.Shipped, c.Changed(); {
 	case shipped == 0 || changed <= shipped: // nothing was ever shipped, the head was not read yet, or nothing has changed
 		o.late = time.Time{}
 	case o.late.IsZero():
@@ -37,62 +38,56 @@ func (o *owner) changes(seen uint64) <-chan struct{} {
 
 // Tell makes the mover ship decisions about streams at once, instead of with the next upload.
 func (m *Mover) Tell() {
-	m.Ledger.Read(func(c *catalog.Catalog) {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.mu.wanted = max(m.mu.wanted, c.Changed())
-	})
+	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) { st.Wanted = max(st.Wanted, c.Changed()) })
 	m.Wake()
 }
 
 // Renew makes the mover ship snapshots until the bucket holds no state of the catalog from before decision seq. It
 // returns the keys of the objects that still hold such a state, or may.
-func (m *Mover) Renew(seq uint64) (before []string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.mu.renews < seq {
-		m.mu.renews = seq
+func (m *Mover) Renew(st *sched.State, seq uint64) (before []string) {
+	if st.Renews < seq {
+		st.Renews = seq
 		m.Wake()
 	}
 	state := m.Bucket.Head.State()
-	return append(m.beforeLocked(), state.OldKeys()...)
+	return append(m.toRenew(st), state.OldKeys()...)
 }
 
-// beforeLocked returns the keys of the objects that Renew wants replaced.
-func (s *shared) beforeLocked() []string {
+// toRenew returns the keys of the objects that Renew wants replaced.
+func (s *shared) toRenew(st *sched.State) []string {
 	var state cold.State // snapshots that another life has shipped do not count
 	switch {
-	case s.mu.renews == 0:
+	case st.Renews == 0:
 		return nil
-	case s.mu.claimed:
+	case st.Claimed:
 		state = s.Bucket.Head.State()
 	}
-	return state.Before(s.mu.renews)
+	return state.Before(st.Renews)
 }
 
-// owesLocked is the last decision that the bucket is to be told of, 0 when there is none.
-func (cs *Copies) owesLocked(c *catalog.Catalog) uint64 {
-	cs.mu.wanted = cs.reachableLocked(c, cs.mu.wanted) // otherwise the next decision would be owed, unnoticed
-	return max(c.Owed(), cs.mu.wanted)
+// owes is the last decision that the bucket is to be told of, 0 when there is none.
+func owes(c *catalog.Catalog, st *sched.State) uint64 {
+	st.Wanted = reachable(c, st, st.Wanted) // otherwise the next decision would be owed, unnoticed
+	return max(c.Owed(), st.Wanted)
 }
 
-// reachableLocked limits seq to what a ship can reach. Lead and TellAll count the claim as a decision to come, although
+// reachable limits seq to what a ship can reach. Lead and TellAll count the claim as a decision to come, although
 // it may be decided already.
-func (cs *Copies) reachableLocked(c *catalog.Catalog, seq uint64) uint64 {
-	if cs.mu.claimed {
+func reachable(c *catalog.Catalog, st *sched.State, seq uint64) uint64 {
+	if st.Claimed {
 		return min(seq, c.LastSeq())
 	}
 	return seq
 }
 
-// outdatedLocked reports whether a ship is owed because the head lists an object as missing that the bucket does not
+// isOutdated reports whether a ship is owed because the head lists an object as missing that the bucket does not
 // lack any more. One ship follows all uploads of missing objects. The bucket is not taken for that alone.
-func (cs *Copies) outdatedLocked(c *catalog.Catalog) bool {
-	if !cs.mu.claimed || cs.toUploadAgainLocked(c) != 0 {
+func (cs *Copies) isOutdated(c *catalog.Catalog, st *sched.State) bool {
+	if !st.Claimed || toUploadAgain(c, st) != 0 {
 		return false
 	}
 	listed := cs.Bucket.Head.State().Head.Missing
-	return slices.ContainsFunc(listed, func(pack uint64) bool { return !cs.mu.confirm.again[pack] })
+	return slices.ContainsFunc(listed, func(pack uint64) bool { return !st.Lacking[pack] })
 }
 
 // ship sends decisions to the bucket. They must be durable locally first. Otherwise a restore after a loss of power
@@ -106,9 +101,10 @@ func (o *owner) ship() error {
 	if err := o.Journal.WaitDecided(o.ctx, at.Seq); err != nil {
 		return err
 	}
-	first, last := o.Shipped()+1, at.Seq
+	first, last, renews := o.Shipped()+1, at.Seq, false
+	o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { renews = o.renews(st) })
 	err = cold.ErrWantsSnapshot
-	if decisions, _, whole := o.Ledger.Since(first); whole && first <= last && !o.renews() {
+	if decisions, _, whole := o.Ledger.Since(first); whole && first <= last && !renews {
 		err = o.Bucket.Head.ShipDecisions(o.ctx, first, decisions[:last+1-first])
 	}
 	if errors.Is(err, cold.ErrWantsSnapshot) {
@@ -118,43 +114,55 @@ func (o *owner) ship() error {
 		return err
 	}
 	o.Ledger.Shipped(last)
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.toldLocked(cat)
+	o.noteShipped(cat)
 	return nil
 }
 
 // renews reports whether a new snapshot has to be shipped: Renew wants one, or the newest is lost.
-func (o *owner) renews() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return len(o.beforeLocked()) > 0 || o.Bucket.Head.State().Lost()
+func (o *owner) renews(st *sched.State) bool {
+	return len(o.toRenew(st)) > 0 || o.Bucket.Head.State().Lost()
 }
 
 // UploadFirst has the packs with records of hot files before below uploaded before the next ship. Otherwise the bucket
 // would learn of a trim without having the records that replace the trimmed ones.
 func (cs *Copies) UploadFirst(below uint64) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if cs.mu.first == 0 || cs.failureLocked() != nil { // otherwise a slow bucket would postpone the ship for ever
-		cs.mu.first = max(cs.mu.first, below)
-	}
+	cs.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		if st.First == 0 || st.Moves.Failure() != nil { // otherwise a slow bucket would postpone the ship for ever
+			st.First = max(st.First, below)
+		}
+	})
 }
 
-// firstLocked reports whether packs have to be uploaded before the next ship. The hot files from uncut on count too,
-// because they are cut soon.
-func (cs *Copies) firstLocked(c *catalog.Catalog, uncut uint64) bool {
-	if cs.mu.first == 0 {
+// uploadsFirst reports whether packs have to be uploaded before the next ship. Hot files that are cut soon count too.
+func (cs *Copies) uploadsFirst(c *catalog.Catalog, st *sched.State) bool {
+	if st.First == 0 {
 		return false
 	}
-	if uncut != 0 && uncut < cs.mu.first {
+	if uncut := cs.oldestUncut(c, st); uncut != 0 && uncut < st.First {
 		return true
 	}
 	for pack := range c.PacksToUpload() {
-		if cs.mu.lost[pack] == nil && c.Weight(pack).Oldest < cs.mu.first {
+		if st.Lost[pack] == nil && c.Weight(pack).Oldest < st.First {
 			return true
 		}
 	}
-	cs.mu.first = 0
+	st.First = 0
 	return false
+}
+
+// oldestUncut returns the oldest complete file that will be cut soon, or 0. Files that cannot be cut are skipped. If
+// there is no room for a pack, it returns 0: room may come only after other packs have been shipped.
+func (cs *Copies) oldestUncut(c *catalog.Catalog, st *sched.State) uint64 {
+	if st.NoSpace(sched.Cut) {
+		return 0
+	}
+	for f := range c.Files() {
+		if f.LiveRuns > 0 && f.Pack == 0 && st.Uncut[f.File].Err == nil {
+			return f.File
+		}
+	}
+	if f := cs.Journal.Sealer.Rolled(); f != nil && st.Actions[sched.Seal].Err == nil {
+		return f.ID
+	}
+	return 0
 }

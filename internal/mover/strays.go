@@ -66,7 +66,7 @@ const straysAgain = 10 * time.Minute
 func (m *Mover) sweepStrays() {
 	for m.Bucket.Home.Untold().From != 0 {
 		var again <-chan time.Time
-		moved := m.moved.Reached(m.moved.At() + 1)
+		moved := m.Moved().Reached(m.Moved().At() + 1)
 		if m.Leads() {
 			_, until, err := m.Strays(m.ctx)
 			if err == nil && until.IsZero() || IsFenced(err) {

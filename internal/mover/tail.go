@@ -3,21 +3,20 @@ package mover
 import (
 	"context"
 	"errors"
-	"maps"
 
 	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tail"
 )
 
 // Flush puts the durable records and decisions into the tail. Its errors are those of tail.Writer.Flush.
 func (m *Mover) Flush(ctx context.Context) error {
-	m.mu.Lock()
-	open, fenced, claimed, before := m.mu.toldOpen, m.mu.fenced, m.mu.claimed, m.mu.flush.err
-	m.mu.Unlock()
-	if fenced != nil {
-		return fenced
+	status := m.Sched.Status()
+	open, before := status.ToldOpen, status.Flush.Err
+	if status.Fenced != nil {
+		return status.Fenced
 	}
-	if !claimed {
+	if !status.Claimed {
 		open = 0
 	}
 	if before != nil {
@@ -34,12 +33,14 @@ func (m *Mover) Flush(ctx context.Context) error {
 	if errors.Is(err, tail.ErrPacksFirst) || ctx.Err() != nil || m.Journal.Err() != nil {
 		failed = nil
 	}
-	m.mu.Lock()
-	if m.mu.flush = (trouble{failed, m.now()}); IsFenced(failed) {
-		m.mu.confirm.toConfirmBucket = true // that move finds the successor, and ends this life's changes
-		m.Wake()
+	if failed != nil || before != nil { // appends wait for this call, so it usually takes no lock here
+		m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+			if st.Flush = (sched.Trouble{Err: failed, At: m.now()}); IsFenced(failed) {
+				st.ToConfirmBucket = true // that move finds the successor, and ends this life's changes
+				m.Wake()
+			}
+		})
 	}
-	m.mu.Unlock()
 	if failed != nil && before == nil && !IsFenced(failed) {
 		m.Event(Event{Move: Move{Kind: Upload}, Err: failed})
 	}
@@ -62,11 +63,9 @@ func (m *Mover) LookAll(ctx context.Context) error {
 // TellAll makes the mover ship all decisions at once, also those about files. The tail can then continue behind the
 // sealed files, and its older pieces become superfluous.
 func (m *Mover) TellAll() {
-	m.Ledger.Read(func(c *catalog.Catalog) {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		if m.mu.wanted = c.LastSeq(); !m.mu.claimed && m.mu.shipped == m.mu.wanted {
-			m.mu.wanted++ // the claim, without which the chain of an earlier life stays
+	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
+		if st.Wanted = c.LastSeq(); !st.Claimed && st.Shipped == st.Wanted {
+			st.Wanted++ // the claim, without which the chain of an earlier life stays
 		}
 	})
 	m.Wake()
@@ -94,11 +93,12 @@ func (o *owner) tells(claim uint64) (*catalog.Catalog, catalog.Position, error) 
 	return cat, at, nil
 }
 
-// toldLocked takes note of a ship that has succeeded.
-func (o *owner) toldLocked(cat *catalog.Catalog) {
-	o.mu.shipped, o.mu.told, o.mu.behind = cat.LastSeq(), cat, false
-	o.mu.toldOpen = o.telling
-	maps.DeleteFunc(o.mu.uploaded, func(_, seq uint64) bool { return seq <= o.mu.shipped })
+// noteShipped records a ship that has succeeded. Readers and Flush take no lock, so the order matters. The catalog is
+// published before pieces leave the tail, or a record would seem to be in neither. The rest is published once the tail
+// continues behind this ship.
+func (o *owner) noteShipped(cat *catalog.Catalog) {
+	o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Told = cat })
 	head := o.Bucket.Head.State().Head
 	o.Tail.Told(&head)
+	o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.SetShipped(cat.LastSeq(), o.telling) })
 }

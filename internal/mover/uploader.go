@@ -10,6 +10,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/locator"
 	"github.com/aof2/aof/internal/packs"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
 	"github.com/aof2/aof/object"
@@ -50,7 +51,9 @@ func (u *uploader) upload(pack uint64) (string, error) {
 	if gone || err != nil {
 		return "", err
 	}
-	err = u.decide(func(c *catalog.Catalog) (catalog.Decision, error) { return u.uploaded(c, pack) })
+	err = u.decide(u.Sched.Deciding(func(c *catalog.Catalog, st *sched.State) (catalog.Decision, error) {
+		return u.uploaded(c, st, pack)
+	}))
 	if errors.As(err, &illegal) {
 		return "", nil // dropped since
 	}
@@ -62,15 +65,13 @@ func (u *uploader) upload(pack uint64) (string, error) {
 
 // uploaded makes the decision that a pack has its object. It notes the upload before the catalog shows it, so that the
 // upload is never taken for shipped.
-func (u *uploader) uploaded(c *catalog.Catalog, pack uint64) (catalog.Decision, error) {
+func (u *uploader) uploaded(c *catalog.Catalog, st *sched.State, pack uint64) (catalog.Decision, error) {
 	d := catalog.Uploaded{Pack: pack}
 	if err := c.Check(d); err != nil {
 		return nil, err
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.mu.uploaded[pack] = c.LastSeq() + 1
-	u.Copies.hasLocked(pack)
+	st.AddUnshipped(pack, c.LastSeq()+1)
+	u.Copies.noteConfirmed(st, pack)
 	return d, nil
 }
 
@@ -86,11 +87,11 @@ func (u *uploader) uploadAgain(pack uint64, state catalog.PackFile) (string, err
 	if gone, err := u.put(pack, state); gone || err != nil {
 		return "", err
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.Copies.hasLocked(pack)
-	delete(u.mu.confirm.again, pack)
-	delete(u.mu.confirm.rechecked, pack)
+	u.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		u.Copies.noteConfirmed(st, pack)
+		st.DropLacking(func(p uint64) bool { return p == pack })
+		delete(st.Rechecked, pack)
+	})
 	return fmt.Sprintf("pack %d is %s again, %d bytes", pack, cold.Key(state.Claim, pack), state.Size), nil
 }
 
@@ -118,21 +119,21 @@ func (u *uploader) unreadable(pack uint64, err error) error {
 	if errors.Is(err, fs.ErrNotExist) { // the local file is missing; a missing object would have been put
 		err = fmt.Errorf("%w: %w", packs.ErrDamaged, err)
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.mu.repaired { // the error is about the file before the repair, so the pack is tried again
-		return &passedError{err}
-	}
-	if u.mu.lost[pack] = err; isPassing(err) && u.mu.again.IsZero() {
-		u.mu.again = time.Now().Add(unreadAgain)
-	}
+	u.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		if st.Repaired {
+			return // the error is about the file before the repair, so the pack is tried again
+		}
+		if st.Lost[pack] = err; isPassing(err) && st.RetryLost.IsZero() {
+			st.RetryLost = time.Now().Add(unreadAgain)
+		}
+	})
 	return &passedError{err}
 }
 
-// isWholeLocked notes that a pack has a new file, so that it is not skipped for what was wrong with the old one.
-func (n *memo) isWholeLocked(pack uint64) {
-	n.repaired = n.repaired || pack == n.sending
-	delete(n.lost, pack)
+// noteWhole notes that a pack has a new file, so that it is not skipped for what was wrong with the old one.
+func noteWhole(st *sched.State, pack uint64) {
+	st.Repaired = st.Repaired || pack == st.Sending
+	delete(st.Lost, pack)
 }
 
 // unreadAgain is how long a pack is skipped that could not be read, but may be whole.
@@ -143,19 +144,18 @@ func isPassing(err error) bool {
 	return errors.Is(err, cold.ErrUnreadable) || errors.Is(err, cold.ErrUnavailable)
 }
 
-// readAgain has packs tried again when it is time.
-func (u *uploader) readAgain() {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if !u.mu.again.IsZero() && !time.Now().Before(u.mu.again) {
-		u.mu.readAgainLocked()
+// retryLostIfDue calls retryLost when it is time. It returns the next such time, or zero.
+func retryLostIfDue(st *sched.State) time.Time {
+	if !st.RetryLost.IsZero() && !time.Now().Before(st.RetryLost) {
+		retryLost(st)
 	}
+	return st.RetryLost
 }
 
-// readAgainLocked has packs tried again that could not be read, but may be whole.
-func (n *memo) readAgainLocked() {
-	n.again = time.Time{}
-	maps.DeleteFunc(n.lost, func(_ uint64, err error) bool { return isPassing(err) })
+// retryLost has packs tried again that could not be read, but may be whole.
+func retryLost(st *sched.State) {
+	st.RetryLost = time.Time{}
+	maps.DeleteFunc(st.Lost, func(_ uint64, err error) bool { return isPassing(err) })
 }
 
 // passedError says that a pack is skipped.

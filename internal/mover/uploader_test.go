@@ -34,7 +34,7 @@ func TestAPackThatIsJustComingIsNotDoubted(t *testing.T) {
 // No ship follows an upload that is not decided, so nothing would ever take its note away.
 func TestTheUploadOfAPackThatIsGoneIsNotNoted(t *testing.T) {
 	m := bare(&Bucket{Packs: &cold.Tier{}})
-	if d, err := m.uploader.uploaded(uploadedPacks(t), 99); err == nil || len(m.mu.uploaded) > 0 {
-		t.Errorf("%v, %v, and the uploads to ship are %v", d, err, m.mu.uploaded)
+	if d, err := m.uploader.uploaded(uploadedPacks(t), m.st(), 99); err == nil || len(m.st().Unshipped) > 0 {
+		t.Errorf("%v, %v, and the uploads to ship are %v", d, err, m.st().Unshipped)
 	}
 }

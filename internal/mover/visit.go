@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ctxerr"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/object"
 )
@@ -24,54 +26,29 @@ const (
 	watches    = 12 * time.Second // a caller that asks again within this time is a watcher
 )
 
-// visiting is what is known of whether the bucket is there.
-type visiting struct {
-	wanted bool   // a caller wants a visit
-	met    moment // when the bucket was last there, and this store's or without an owner
-	missed moment // when it last was not
-	err    error  // the error at that time, nil if the bucket was there since
-
-	looked  moment // when Visit was last called
-	hurried moment // when a watcher last had failed moves retried
-}
-
-// watched notes a call of Visit, and reports whether the caller is a watcher.
+// watched notes a call of Visit, and reports whether the caller is a watcher. For a watcher, failed moves are retried
+// once more, unless the bucket has denied an upload: that pack is not sent again.
 func (m *Mover) watched() (is bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	v := &m.mu.visit
-	is = m.within(v.looked, watches)
-	v.looked = m.now()
+	hurries := false
+	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		v := &st.Visits
+		is, v.Asked = m.within(v.Asked, watches), m.now()
+		fails := st.Moves.Failure() != nil && !errors.Is(st.Moves[Upload], object.ErrDenied)
+		if hurries = is && fails && !m.within(v.Hurried, watchHolds); hurries {
+			v.Hurried = m.now()
+		}
+	})
+	if hurries {
+		m.Wake() // only now, because retries reads the published status
+	}
 	return is
 }
 
-// hurry has failed moves retried once more, unless the bucket has denied an upload: that pack is not sent again.
-func (m *Mover) hurry() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if v := &m.mu.visit; m.failureLocked() != nil && !errors.Is(m.mu.errs[Upload], object.ErrDenied) && !m.within(v.hurried, watchHolds) {
-		v.hurried = m.now()
-		m.Wake()
-	}
-}
-
-// repeatsLocked reports whether a failure only repeats the previous one, in a retry that was made for a watcher.
-func (m *Mover) repeatsLocked(k Kind, err error) bool {
-	before := m.mu.errs[k]
-	return err != nil && before != nil && m.within(m.mu.visit.hurried, awayHolds) && errors.Is(err, object.ErrDenied) == errors.Is(before, object.ErrDenied)
-}
-
-// ended notes the outcome of a visit, or of another request that shows the same. It reports whether the outcome differs
-// from the previous one.
-func (v *visiting) ended(at moment, err error) (news bool) {
-	v.wanted = false
-	news = (v.err == nil) != (err == nil)
-	if v.err = err; err == nil {
-		v.met = at
-	} else {
-		v.missed = at
-	}
-	return news
+// repeats reports whether a failure only repeats the previous one, in a retry that was made for a watcher.
+func (m *Mover) repeats(st *sched.State, k Kind, err error) bool {
+	before := st.Moves[k]
+	return err != nil && before != nil && m.within(st.Visits.Hurried, awayHolds) &&
+		errors.Is(err, object.ErrDenied) == errors.Is(before, object.ErrDenied)
 }
 
 // Visit has the bucket asked whether it is there and this store's, unless that was known a moment ago, and waits for
@@ -80,17 +57,18 @@ func (m *Mover) Visit(ctx context.Context) error {
 	there, away := visitHolds, awayHolds
 	if m.watched() {
 		there, away = watchHolds, watchHolds
-		m.hurry()
 	}
 	for {
-		moved := m.moved.At()
-		known, err := m.visited(there, away)
+		moved := m.Moved().At()
+		var known bool
+		var err error
+		m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { known, err = m.visited(st, there, away) })
 		if known {
 			return err
 		}
 		select {
-		case <-m.moved.Reached(moved + 1):
-			if m.moved.Ended() {
+		case <-m.Moved().Reached(moved + 1):
+			if m.Moved().Ended() {
 				return errStopped
 			}
 		case <-ctx.Done():
@@ -113,20 +91,18 @@ var errStopped = errors.New("mover: it has stopped")
 
 // visited reports whether the bucket is there, if a success is younger than there or a failure younger than away. If it
 // is not known, visited has the bucket asked.
-func (m *Mover) visited(there, away time.Duration) (known bool, err error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	v := &m.mu.visit
-	switch failure := m.failureLocked(); {
-	case m.mu.fenced != nil:
-		return true, m.mu.fenced
+func (m *Mover) visited(st *sched.State, there, away time.Duration) (known bool, err error) {
+	v := &st.Visits
+	switch failure := st.Moves.Failure(); {
+	case st.Fenced != nil:
+		return true, st.Fenced
 	case failure != nil: // the failed move is retried anyway
 		return true, failure
-	case v.err == nil && m.within(v.met, there), v.err != nil && m.within(v.missed, away):
-		return true, v.err
+	case v.Err == nil && m.within(v.Met, there), v.Err != nil && m.within(v.Missed, away):
+		return true, v.Err
 	}
-	if !v.wanted {
-		v.wanted = true
+	if !v.Wanted {
+		v.Wanted = true
 		m.Wake()
 	}
 	return false, nil
@@ -135,28 +111,22 @@ func (m *Mover) visited(there, away time.Duration) (known bool, err error) {
 // Met returns when the bucket was last there and this store's, or the zero time if it never was in this life. If the
 // bucket is not there now, away is the error.
 func (m *Mover) Met() (at time.Time, away error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if v := &m.mu.visit; !v.met.at.IsZero() {
-		at = time.UnixMilli(v.met.wallMs)
+	v := &m.Sched.Status().Visits
+	if !v.Met.Time.IsZero() {
+		at = time.UnixMilli(v.Met.WallMs)
 	}
-	return at, m.mu.visit.err
+	return at, v.Err
 }
 
 // toVisit reports whether the bucket is to be visited. While it is being taken, the claim gives the same answer.
-func (o *owner) toVisit() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.mu.visit.wanted && (o.mu.claimed || o.taking == 0)
+func (o *owner) toVisit(st *sched.State) bool {
+	return st.Visits.Wanted && (st.Claimed || o.taking == 0)
 }
 
 // visit looks whether the bucket is there and this store's, and has its snapshot.
 func (o *owner) visit() error {
-	o.mu.Lock()
-	claimed := o.mu.claimed
-	o.mu.Unlock()
 	var err error
-	if claimed {
+	if o.Sched.Status().Claimed {
 		err = o.Bucket.Head.Holds(o.ctx)
 	} else {
 		_, err = o.look()

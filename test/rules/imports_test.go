@@ -73,7 +73,7 @@ var importTable = map[string]row{
 	"": {
 		code: []string{
 			"internal/tail",
-			"internal/lease", "internal/memory", "internal/backup", "internal/shipped", "internal/coordinator", "internal/mover", "internal/pace", "internal/notes", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/packs", "internal/inspect", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
+			"internal/lease", "internal/memory", "internal/backup", "internal/shipped", "internal/coordinator", "internal/mover", "internal/sched", "internal/pace", "internal/notes", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/packs", "internal/inspect", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
 			"internal/kept", "internal/unsent",
 		},
 		tests: []string{".", "aoftest", "object/objecttest", "test/kit"},
@@ -91,6 +91,7 @@ var importTable = map[string]row{
 	},
 	"internal/coordinator": {
 		code: []string{
+			"internal/sched",
 			"internal/admit", "internal/mover", "internal/merge", "internal/pace", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/notes", "internal/packs", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
 		},
 		tests: []string{"test/kit/barestore", "object/objecttest"},
@@ -119,11 +120,14 @@ var importTable = map[string]row{
 	},
 	"internal/mover": {
 		code: []string{
-			"internal/tail",
+			"internal/tail", "internal/sched",
 			"internal/shipped", "internal/lease",
 			"internal/pace", "internal/locator", "internal/retention", "internal/ledger", "internal/journal", "internal/catalog", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/notes", "internal/packs", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
 		},
 		tests: []string{"test/kit/livestore", "object/objecttest"},
+	},
+	"internal/sched": {
+		code: []string{"internal/ledger", "internal/catalog", "internal/segment", "internal/mark", "internal/fsys"},
 	},
 	"internal/pace": {code: []string{"internal/journal"}},
 	"internal/merge": {

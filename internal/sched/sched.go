@@ -1,0 +1,62 @@
+// Package sched holds the state from which a store's background work is planned: the results of jobs, the running jobs,
+// the health of packs and files, the status of the bucket, and callers' requests. Packages coordinator and mover plan
+// and do the jobs.
+//
+// # Concurrency
+//
+// The ledger's lock guards State together with the catalog, so a plan sees both at one moment. Commits take that lock
+// too. A function that takes a *State therefore does no I/O and never waits. It must not call Update or the ledger,
+// whose lock is not reentrant. Code that must not wait for the lock reads Status.
+package sched
+
+import (
+	"sync/atomic"
+
+	"github.com/aof2/aof/internal/catalog"
+	"github.com/aof2/aof/internal/ledger"
+	"github.com/aof2/aof/internal/mark"
+)
+
+// Scheduler owns the scheduling state of one store.
+type Scheduler struct {
+	Acted mark.Mark // follows State.ActionCount, after the lock is released
+	Moved mark.Mark // follows State.MoveCount, likewise
+
+	ledger *ledger.Ledger
+	state  State
+	status atomic.Pointer[Status]
+}
+
+// New returns the scheduler of a store in which no job has run yet.
+func New(l *ledger.Ledger) *Scheduler {
+	s := &Scheduler{ledger: l, state: newState()}
+	s.publish()
+	return s
+}
+
+// Update calls f under the ledger's lock, and then publishes the status. f must not keep its arguments.
+func (s *Scheduler) Update(f func(*catalog.Catalog, *State)) {
+	s.ledger.Read(func(c *catalog.Catalog) {
+		f(c, &s.state)
+		s.publish()
+	})
+}
+
+// Deciding adapts build for Ledger.Decide, which holds the lock. The state is then checked or changed in the same
+// critical section that accepts the decision.
+func (s *Scheduler) Deciding(
+	build func(*catalog.Catalog, *State) (catalog.Decision, error),
+) func(*catalog.Catalog) (catalog.Decision, error) {
+	return func(c *catalog.Catalog) (catalog.Decision, error) {
+		defer s.publish()
+		return build(c, &s.state)
+	}
+}
+
+// Status returns the status as of the last update. It takes no lock. The caller must not change the result.
+func (s *Scheduler) Status() *Status { return s.status.Load() }
+
+func (s *Scheduler) publish() {
+	status := s.state.Status
+	s.status.Store(&status)
+}
