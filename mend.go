@@ -127,7 +127,9 @@ func (s *Store) mendFiles(ctx context.Context, found []Damage, backup *View, rep
 		switch err := s.mend(ctx, d.File, backup); {
 		case err == nil:
 			report.Mended = append(report.Mended, d.File)
-			if m := s.coordinator.Mover(); m != nil && path.Dir(d.File) != journal.Dir {
+			if m := s.coordinator.Mover(); path.Dir(d.File) == journal.Dir {
+				s.coordinator.Replaced(idIn(d.File))
+			} else if m != nil {
 				m.IsBack(idIn(d.File))
 			}
 			s.events.harmed.forget(func(k *harm) bool { return k.File == d.File })

@@ -41,12 +41,12 @@ func (ct *cutter) cut(file uint64) error {
 	}
 	defer ct.giveID()
 	ct.countBacklog()
-	var pack uint64
+	var pack, generation uint64
 	var runs []catalog.Run
-	var forForget bool
+	size, forForget := int64(0), false
 	defer ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Cutting = 0 })
 	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
-		st.Cutting, forForget = file, ct.forgetNeedsRoom(st, file)
+		st.Cutting, generation, forForget = file, st.Files.Of(file).Generation, ct.forgetNeedsRoom(st, file)
 		if pack = cat.NextPack(); pack == st.Merges.ID {
 			pack++
 		}
@@ -57,7 +57,6 @@ func (ct *cutter) cut(file uint64) error {
 	if len(runs) == 0 || pack > packs.MaxID {
 		return nil
 	}
-	size := int64(0)
 	if r := ct.cfg.WarmRoom; r != nil {
 		size = ct.foreseenPack(f, runs)
 		err := r.Admit(size, ct.spare(size))
@@ -76,7 +75,7 @@ func (ct *cutter) cut(file uint64) error {
 	if errors.Is(err, fsys.ErrNoSpace) {
 		ct.cutShort = file
 	}
-	if ct.noteUncut(file, k.unread); err != nil {
+	if ct.noteUncut(file, generation, k.unread); err != nil {
 		return ct.uncut(file, fmt.Errorf("compress %s: %w", f.Name(), err))
 	}
 	err = ct.decide(byCutter, func(cat *catalog.Catalog) (catalog.Decision, error) {
@@ -87,7 +86,8 @@ func (ct *cutter) cut(file uint64) error {
 			f.Name(), pack, errors.Join(err, ct.unwrite(pack))))
 	}
 	ct.stopWatch(f.End())
-	if ct.lookedAt(f, len(k.missing) > 0 || k.found != nil); len(k.missing) > 0 || k.found != nil {
+	if len(k.missing) > 0 || k.found != nil {
+		ct.lookedAt(f, generation, true)
 		if err := ct.cfg.Journal.Sealer.TellDamage(f); err != nil && !errors.Is(err, read.ErrStale) {
 			return err
 		}
@@ -155,7 +155,7 @@ const segmentMore = 512
 func (ct *cutter) uncut(file uint64, err error) error {
 	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 		if _, there := cat.File(file); !there {
-			delete(st.Uncut, file)
+			st.Files.Edit(file).Uncut = sched.Uncut{}
 			err = fmt.Errorf("%w: %w", errOvertaken, err)
 		}
 	})
@@ -198,12 +198,13 @@ func (co *core) unwrite(pack uint64) error {
 	return co.cfg.Warm.Drop(pack)
 }
 
-// noteUncut notes that a file stays uncut because reading it failed with unread. A nil error clears that note.
-func (co *core) noteUncut(file uint64, unread error) {
+// noteUncut notes that a file stays uncut because reading it failed with unread, unless the file has been replaced
+// since that generation. A nil error clears the note.
+func (co *core) noteUncut(file, generation uint64, unread error) {
 	final := errors.As(unread, new(*read.DamageError)) || errors.Is(unread, segment.ErrTooLong)
 	co.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
-		if st.Uncut[file] = (sched.Uncut{Err: unread, Final: final}); unread == nil {
-			delete(st.Uncut, file)
+		if f := st.Files.Edit(file); f.Generation == generation {
+			f.Uncut = sched.Uncut{Err: unread, Final: final}
 		}
 	})
 }

@@ -281,7 +281,7 @@ func (f *Forgetting) Step() (h Holders, err error) {
 		for _, id := range f.req.Files {
 			if s, there := cat.File(id); there {
 				h.Files = append(h.Files, journal.FileName(id))
-				if u := st.Uncut[id]; s.LiveRuns > 0 && (u.Err != nil || c.cfg.HotOnly) {
+				if u := st.Files.Of(id).Uncut; s.LiveRuns > 0 && (u.Err != nil || c.cfg.HotOnly) {
 					err = cmp.Or(err, fmt.Errorf("journal file %d holds other records that are not in a pack: %w",
 						id, orHotOnly(u.Err)))
 				}
@@ -299,7 +299,7 @@ func (f *Forgetting) Step() (h Holders, err error) {
 				h.Objects = append(h.Objects, cold.Key(at.Claim, id))
 				h.noteKept(len(h.Files)+len(h.Objects)-before, c.mover.MergesFrom(at.Claim))
 			}
-			if why := cmp.Or(f.req.Why[id], st.Lost[id]); why != nil {
+			if why := cmp.Or(f.req.Why[id], st.Packs.Of(id).Lost); why != nil {
 				err = cmp.Or(err, fmt.Errorf("write pack %d again: %w", id, why))
 			}
 		}

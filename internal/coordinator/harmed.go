@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -11,8 +10,9 @@ import (
 
 // The coordinator remembers which hot files are damaged. Such a file is recycled as soon as no record is sought in it.
 
-// lookedAt notes that a file was looked at for records that cannot be read, and whether it is damaged.
-func (co *core) lookedAt(f *journal.File, harmed bool) {
+// lookedAt notes that a file was looked at for records that cannot be read, and whether it is damaged. If the file has
+// been replaced since that generation, it is searched again.
+func (co *core) lookedAt(f *journal.File, generation uint64, harmed bool) {
 	var runs int
 	var err error
 	if harmed {
@@ -20,9 +20,10 @@ func (co *core) lookedAt(f *journal.File, harmed bool) {
 		runs, err = len(sealed), e
 	}
 	co.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
-		if st.Searched[f.ID] = true; harmed {
+		status := st.Files.Edit(f.ID)
+		if status.Searched = status.Generation == generation; harmed {
 			known, _ := cat.File(f.ID)
-			st.Harmed[f.ID], st.Unlisted[f.ID] = true, err != nil || runs > len(known.Runs)
+			status.Harmed, status.Unlisted = true, err != nil || runs > len(known.Runs)
 		}
 	})
 }
@@ -30,7 +31,7 @@ func (co *core) lookedAt(f *journal.File, harmed bool) {
 // mayHoldDead reports whether a damaged hot file may hold deleted or trimmed records.
 func (co *core) mayHoldDead(cat *catalog.Catalog, st *sched.State, file uint64) bool {
 	f, _ := cat.File(file)
-	return st.Unlisted[file] || slices.ContainsFunc(f.Runs, func(r catalog.Run) bool {
+	return st.Files.Of(file).Unlisted || slices.ContainsFunc(f.Runs, func(r catalog.Run) bool {
 		r.Last = r.First // Live looks at the last record, and here the first one counts
 		return !cat.Live(r)
 	})
@@ -39,10 +40,18 @@ func (co *core) mayHoldDead(cat *catalog.Catalog, st *sched.State, file uint64) 
 // Harmed says that a hot file is damaged. If its pack has all that is looked for, the file goes.
 func (c *Coordinator) Harmed(file uint64) {
 	news := false
-	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) { news, st.Harmed[file] = !st.Harmed[file], true })
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		f := st.Files.Edit(file)
+		news, f.Harmed = !f.Harmed, true
+	})
 	if news {
 		c.cfg.Journal.FilesMayBeFree()
 	}
+}
+
+// Replaced says that a damaged hot file was replaced by an intact copy.
+func (c *Coordinator) Replaced(file uint64) {
+	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.FileReplaced(file) })
 }
 
 // noteHarmed notes the hot files in which earlier lives have missed records. Once these records are trimmed, the
@@ -54,7 +63,7 @@ func (c *Coordinator) noteHarmed() {
 		}
 		for f := range cat.Files() {
 			if open, givenUp := cat.MissingIn(f.Pack); len(open)+len(givenUp) > 0 {
-				st.Harmed[f.File] = true
+				st.Files.Edit(f.File).Harmed = true
 			}
 		}
 	})
@@ -72,16 +81,18 @@ func (c *Coordinator) RecyclesHarmed() (due bool) {
 // harmedLingers reports whether the journal still has a damaged hot file whose recycling has been decided.
 func (co *core) harmedLingers(cat *catalog.Catalog, st *sched.State) bool {
 	unsealed, _ := co.cfg.Journal.OldestUnsealed()
-	return slices.ContainsFunc(slices.Collect(maps.Keys(st.Harmed)), func(file uint64) bool {
-		_, known := cat.File(file)
-		return !known && file < unsealed && co.cfg.Journal.Hot(file) != nil
-	})
+	for file, f := range st.Files.All() {
+		if _, known := cat.File(file); f.Harmed && !known && file < unsealed && co.cfg.Journal.Hot(file) != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // harmedFile is a damaged hot file whose pack has all that is looked for, 0 for none.
 func (co *core) harmedFile(cat *catalog.Catalog, st *sched.State) uint64 {
-	for file := range st.Harmed {
-		if cat.Packed(file) && co.mover.GoesSoon(cat, st, file) {
+	for file, f := range st.Files.All() {
+		if f.Harmed && cat.Packed(file) && co.mover.GoesSoon(cat, st, file) {
 			return file
 		}
 	}

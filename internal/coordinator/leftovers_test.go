@@ -6,6 +6,7 @@ import (
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys/memfs"
+	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/retention"
 )
 
@@ -14,6 +15,7 @@ func TestFilesThatWereRecycledWhileTheClockWasAheadAreCleared(t *testing.T) {
 	const day = 24 * time.Hour
 	now := time.UnixMilli(0).Add(400 * day)
 	cfg := Config{FS: memfs.New(1), DeletedAge: 30 * day, Retain: retention.Config{Now: func() time.Time { return now }}}
+	cfg.Ledger = ledger.New(catalog.New())
 	kp := &keeper{core: newCore(cfg), clearing: clearing{recycled: retention.Never}}
 	kp.retention = retention.New(cfg.Retain, retention.Store{})
 	cat := catalog.New()

@@ -8,13 +8,14 @@ import (
 	"github.com/aof2/aof/internal/fsys/memfs"
 	"github.com/aof2/aof/internal/packs"
 	"github.com/aof2/aof/internal/read"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
 // What could not be cut is forgotten with its file: as long as there is such a file, all are looked through each time.
 func TestAFileThatIsGoneIsForgotten(t *testing.T) {
 	s := newTidal(t, memfs.New(1), 3)
-	s.c.noteUncut(1, &read.DamageError{Problem: "the digest of the records does not match"})
+	s.c.noteUncut(1, 0, &read.DamageError{Problem: "the digest of the records does not match"})
 	for i, l := range s.lanes {
 		s.trim(l, uint64(len(s.want[i])))
 	}
@@ -23,8 +24,8 @@ func TestAFileThatIsGoneIsForgotten(t *testing.T) {
 		s.roll()
 		s.settle()
 	}
-	if len(s.c.st().Uncut) > 0 {
-		t.Errorf("after %q: %v", s.done(), s.c.st().Uncut)
+	if f := s.c.st().Files.Of(1); f != (sched.FileStatus{}) {
+		t.Errorf("after %q: %v", s.done(), f)
 	}
 }
 
@@ -86,5 +87,18 @@ func TestAPackThatIsGoneFailsNoCut(t *testing.T) {
 	s.warm.Doubt(1)
 	if err := s.c.mend(nil, 1); err != nil {
 		t.Error(err)
+	}
+}
+
+// A cut that has read the damaged file may end after a repair has replaced that file.
+func TestFindingsAboutAReplacedFileAreDiscarded(t *testing.T) {
+	s := newTidal(t, memfs.New(1), 2)
+	s.c.Replaced(1)
+	for file := uint64(1); file <= 2; file++ {
+		s.c.noteUncut(file, 0, memfs.ErrIO)
+		s.c.lookedAt(s.j.Hot(file), 0, false)
+		if f, stale := s.c.st().Files.Of(file), file == 1; (f.Uncut.Err == nil) != stale || f.Searched == stale {
+			t.Errorf("file %d: %+v", file, f)
+		}
 	}
 }

@@ -27,7 +27,7 @@ import (
 // looksAgain reports whether a file is to be searched for records that its pack lacks.
 func (co *core) looksAgain(cat *catalog.Catalog, st *sched.State, f *catalog.FileState) bool {
 	open, _ := cat.MissingIn(f.Pack)
-	return len(open) > 0 && !st.Searched[f.File] && st.Merges.ID == 0 // a merge may want the next id
+	return len(open) > 0 && !st.Files.Of(f.File).Searched && st.Merges.ID == 0 // a merge may want the next id
 }
 
 // Source has copies of records that cannot be read here.
@@ -38,10 +38,12 @@ type Source = sched.Source
 // damaged object is left of it. Looked ends this.
 func (c *Coordinator) LookAgain(from Source, objects bool) {
 	c.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
-		clear(st.Searched)
-		clear(st.Refilled)
-		clear(st.Rescued)
-		clear(st.Uncut)
+		for _, f := range st.Files.All() {
+			f.Searched, f.Uncut = false, sched.Uncut{}
+		}
+		for _, p := range st.Packs.All() {
+			p.Refilled, p.Rescued = false, false
+		}
 		st.Repair.Asked, st.Repair.Objects, st.Repair.Source = true, objects, from
 	})
 	c.cfg.Journal.FilesMayBeFree()
@@ -63,7 +65,7 @@ func (c *Coordinator) Looks() (due bool) {
 		due = !c.cfg.HotOnly && c.toRefill(cat, st) != 0
 		for f := range cat.Files() {
 			open, _ := cat.MissingIn(f.Pack)
-			due = due || !c.cfg.HotOnly && len(open) > 0 && !st.Searched[f.File]
+			due = due || !c.cfg.HotOnly && len(open) > 0 && !st.Files.Of(f.File).Searched
 		}
 		due = due || st.Mending
 	})
@@ -74,26 +76,27 @@ func (c *Coordinator) Looks() (due bool) {
 // records that the source may have.
 func (co *core) toRefill(cat *catalog.Catalog, st *sched.State) uint64 {
 	for _, pack := range co.cfg.Warm.Doubted() {
-		if co.isSalvaged(cat, st, pack) && !st.Refilled[pack] {
+		if co.isSalvaged(cat, st, pack) && !st.Packs.Of(pack).Refilled {
 			return pack
 		}
 	}
 	if co.mover.Bucket != nil {
 		for _, pack := range co.mover.Bucket.Packs.Doubted() { // and so may be its hot file
-			if f, known := cat.PackFile(pack); known && f.Needed && !co.cfg.Warm.Sound(pack) && st.Recut[pack] && !st.Refilled[pack] && cat.Weight(pack).Hot {
+			f, _ := cat.PackFile(pack)
+			if p := st.Packs.Of(pack); f.Needed && !co.cfg.Warm.Sound(pack) && p.Recut && !p.Refilled && cat.Weight(pack).Hot {
 				return pack
 			}
 		}
 	}
 	for _, pack := range co.OnlyDamaged(cat) {
-		if st.Repair.Objects && !st.Refilled[pack] {
+		if st.Repair.Objects && !st.Packs.Of(pack).Refilled {
 			return pack
 		}
 	}
 	for _, pack := range cat.LackingPacks() {
 		open, givenUp := cat.MissingIn(pack)
 		asks := st.Repair.Source != nil && len(open)+len(givenUp) > 0 && (len(open) == 0 || !cat.Weight(pack).Hot)
-		if asks && !st.Refilled[pack] || !st.Rescued[pack] && co.mover.Tail.Rescued(open) {
+		if asks && !st.Packs.Of(pack).Refilled || !st.Packs.Of(pack).Rescued && co.mover.Tail.Rescued(open) {
 			return pack
 		}
 	}
@@ -119,14 +122,14 @@ func (co *core) isSalvaged(cat *catalog.Catalog, st *sched.State, pack uint64) b
 		return false
 	}
 	w := cat.Weight(pack)
-	return !w.Copied && (!w.Hot || st.Recut[pack]) && (co.mover.Bucket != nil || st.Repair.Asked)
+	return !w.Copied && (!w.Hot || st.Packs.Of(pack).Recut) && (co.mover.Bucket != nil || st.Repair.Asked)
 }
 
 // beginMending notes that a file or a pack is being examined. It refuses during a merge, which may want the next id.
 func (co *core) beginMending(pack uint64) (ok bool) {
 	co.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
 		if ok = st.Merges.ID == 0; ok {
-			st.Mending, st.Refilled[pack] = true, true
+			st.Mending, st.Packs.Edit(pack).Refilled = true, true
 		}
 	})
 	return ok
@@ -134,8 +137,8 @@ func (co *core) beginMending(pack uint64) (ok bool) {
 
 // source returns the source for the records that a pack lacks, nil for none. The tail of the bucket comes first.
 func (co *core) source(st *sched.State, pack uint64, open []catalog.Range) Source {
-	if !st.Rescued[pack] && co.mover.Tail.Rescued(open) {
-		st.Rescued[pack] = true
+	if !st.Packs.Of(pack).Rescued && co.mover.Tail.Rescued(open) {
+		st.Packs.Edit(pack).Rescued = true
 		return co.mover.Tail.Records
 	}
 	return st.Repair.Source
@@ -156,7 +159,7 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 		return err
 	}
 	k := packer{c: ct, file: f}
-	var last uint64
+	var last, generation uint64
 	var p catalog.PackState
 	defer func() { ct.mendLater(p.File, was, err) }()
 	var open []catalog.Range
@@ -167,7 +170,7 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 		open, _ = cat.MissingIn(was)
 		k.from = ct.source(st, was, open)
 		if f != nil {
-			runs = liveRuns(cat, f.ID)
+			runs, generation = liveRuns(cat, f.ID), st.Files.Of(f.ID).Generation
 			return
 		}
 		for _, g := range p.Segments {
@@ -178,7 +181,7 @@ func (ct *cutter) mend(f *journal.File, was uint64) (err error) {
 	})
 	name, size := warm.Name(was), p.Size
 	if f != nil {
-		ct.lookedAt(f, true)
+		ct.lookedAt(f, generation, true)
 		name, size = f.Name(), ct.foreseenPack(f, runs)
 	} else {
 		k.in = ct.copiesOf(&p)[0]
@@ -256,9 +259,8 @@ func (ct *cutter) mendLater(file, pack uint64, err error) {
 	}
 	ct.cutShort = file // it may take more than was foreseen
 	ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
-		delete(st.Searched, file)
-		delete(st.Refilled, pack)
-		delete(st.Rescued, pack)
+		p := st.Packs.Edit(pack)
+		st.Files.Edit(file).Searched, p.Refilled, p.Rescued = false, false, false
 	})
 }
 
@@ -416,9 +418,6 @@ func (co *core) replaced(packs []uint64) (err error) {
 	}
 	co.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
 		st.Merges.Replaced = append(st.Merges.Replaced, retired...)
-		for _, id := range packs {
-			delete(st.Recut, id)
-		}
 	})
 	return err
 }

@@ -71,13 +71,13 @@ func TestPacksAreNotMergedAcrossAFileThatIsNotCut(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.c.st().Uncut[2] = sched.Uncut{Err: memfs.ErrIO, Final: true} // as if something in it did not verify
+	s.c.st().Files.Edit(2).Uncut = sched.Uncut{Err: memfs.ErrIO, Final: true} // as if something in it did not verify
 	s.c.cfg.Merge = MergeOften{1, 1}
 	s.settle()
 	if ids := s.packIDs(); !slices.Equal(ids, []uint64{1, 4}) {
 		t.Errorf("packs %v", ids)
 	}
-	delete(s.c.st().Uncut, 2)
+	s.c.st().Files.Delete(2)
 	s.settle()
 	s.same("with all of it cut")
 	s.chained("with all of it cut")

@@ -73,7 +73,12 @@ func (ct *cutter) cutFor(a Action) error {
 func (ct *cutter) mendsAlone(pack uint64) (bool, error) {
 	var p catalog.PackState
 	var f catalog.PackFile
-	ct.cfg.Ledger.Read(func(cat *catalog.Catalog) { p, _ = cat.Pack(pack); f, _ = cat.PackFile(pack) })
+	var generation uint64
+	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
+		p, _ = cat.Pack(pack)
+		f, _ = cat.PackFile(pack)
+		generation = st.Files.Of(p.File).Generation
+	})
 	k := packer{c: ct}
 	known := packs.Known{ID: pack, Size: p.Size, Raw: f.Raw, Checksum: p.Checksum}
 	if p.Evicted || ct.cfg.Warm.Sound(pack) {
@@ -81,13 +86,13 @@ func (ct *cutter) mendsAlone(pack uint64) (bool, error) {
 	}
 	if repaired, err := ct.cfg.Warm.RepairAlone(known, p.Hash, k.pass); !repaired {
 		if f := ct.cfg.Journal.Hot(p.File); err != nil && f != nil {
-			ct.lookedAt(f, false) // or Looks stays true for as long as the disk fails
+			ct.lookedAt(f, generation, false) // or Looks stays true for as long as the disk fails
 		}
 		ct.mendLater(p.File, pack, err)
 		return false, err
 	}
 	// The pack may be made again should it be damaged once more.
-	ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) { delete(st.Refilled, pack) })
+	ct.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Packs.Edit(pack).Refilled = false })
 	ct.mover.IsBack(pack)
 	detail := fmt.Sprintf("pack %d was damaged, and was repaired without a loss", pack)
 	ct.event(Event{Action: Action{Kind: Cut, File: p.File, Pack: pack}, Detail: detail})
@@ -100,7 +105,7 @@ func (ct *cutter) refills(pack uint64) (f *journal.File, is bool) {
 	hot := uint64(0)
 	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 		is = ct.toRefill(cat, st) == pack
-		if is && st.Recut[pack] && cat.Weight(pack).Hot { // other files may be recycled at any moment
+		if is && st.Packs.Of(pack).Recut && cat.Weight(pack).Hot { // other files may be recycled at any moment
 			p, _ := cat.PackFile(pack)
 			hot = p.File
 		}
@@ -152,7 +157,7 @@ func (ct *cutter) cutAgain(pack uint64) error {
 	fetched := errors.Is(err, fs.ErrExist) || errors.Is(err, warm.ErrUnknown)
 	needed := false
 	ct.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
-		st.Recut[pack] = !errors.Is(err, fsys.ErrNoSpace) && !errors.Is(err, errStopped) && !fetched
+		st.Packs.Edit(pack).Recut = !errors.Is(err, fsys.ErrNoSpace) && !errors.Is(err, errStopped) && !fetched
 		now, _ := cat.PackFile(pack)
 		_, there := cat.File(p.File)
 		needed = now.Needed && there

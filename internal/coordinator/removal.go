@@ -27,7 +27,9 @@ import (
 // are in a pack too. The decision carries the digest states of streams that continue in other files, because only this
 // file's run index had them.
 func (kp *keeper) recycle(file uint64) error {
-	kp.noteUncut(file, nil) // an earlier failure to cut the file no longer matters
+	kp.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.Files.Edit(file).Uncut = sched.Uncut{} // an earlier failure to cut the file no longer matters
+	})
 	if err := kp.giveUpMissing(file); err != nil {
 		return fmt.Errorf("record that the missing records of file %d are lost: %w", file, err)
 	}
@@ -75,6 +77,7 @@ func (kp *keeper) recycle(file uint64) error {
 		return fmt.Errorf("record that file %d is recycled: %w", file, err)
 	}
 	kp.recycles(old)
+	defer kp.sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Files.Delete(file) })
 	return kp.cfg.Journal.Supply.Recycle(file, streams)
 }
 
@@ -124,7 +127,6 @@ func (kp *keeper) drop() error {
 	}
 	var here []uint64 // the dropped packs that have a file on this disk
 	for _, pack := range dropped {
-		kp.sched.Update(func(_ *catalog.Catalog, st *sched.State) { delete(st.Recut, pack) })
 		ended, err := kp.cfg.Warm.Retire(pack)
 		if errors.Is(err, warm.ErrUnknown) { // the pack may be in the bucket only
 			continue

@@ -117,7 +117,11 @@ const (
 // has to stay.
 func (c *Coordinator) files(cat *catalog.Catalog, st *sched.State, s *State) {
 	oldest, _ := cat.OldestPacked() // if it is dead, it is recycled as State.Dead
-	if len(st.Uncut) > 0 || cat.Lacking() || !c.cfg.Warm.Whole() || c.mover.Bucket != nil && !c.mover.Bucket.Packs.Whole() || !c.mover.GoesSoon(cat, st, oldest) {
+	troubled := cat.Lacking() || !c.cfg.Warm.Whole() || c.mover.Bucket != nil && !c.mover.Bucket.Packs.Whole()
+	for _, f := range st.Files.All() {
+		troubled = troubled || f.Uncut.Err != nil
+	}
+	if troubled || !c.mover.GoesSoon(cat, st, oldest) {
 		c.through(cat, st, s)
 		return
 	}
@@ -150,9 +154,9 @@ func (c *Coordinator) through(cat *catalog.Catalog, st *sched.State, s *State) {
 				s.Packed = f.File
 			}
 		case c.cfg.HotOnly:
-		case s.ToCut == 0 && st.Uncut[f.File].Err == nil:
+		case s.ToCut == 0 && st.Files.Of(f.File).Uncut.Err == nil:
 			s.ToCut = f.File
-		case later == 0 && st.Uncut[f.File].Err != nil && !st.Uncut[f.File].Final:
+		case later == 0 && st.Files.Of(f.File).Uncut.Err != nil && !st.Files.Of(f.File).Uncut.Final:
 			later = f.File
 		}
 	}
@@ -181,7 +185,7 @@ func (co *core) mayRecycle(cat *catalog.Catalog, st *sched.State, file uint64, m
 func (c *Coordinator) Uncut(upTo uint64) (waiting bool, left []error) {
 	c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
 		for f := range cat.Files() {
-			switch u := st.Uncut[f.File]; {
+			switch u := st.Files.Of(f.File).Uncut; {
 			case f.File > upTo || f.LiveRuns == 0 || f.Pack != 0:
 			case u.Err == nil:
 				waiting = true

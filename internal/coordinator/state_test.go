@@ -80,7 +80,7 @@ func BenchmarkState(b *testing.B) {
 		b.Run(bench.name, func(b *testing.B) {
 			c := benched(b, manyFiles(b, bench.files, bench.streams, bench.hot))
 			if bench.uncut {
-				c.st().Uncut[1] = sched.Uncut{Err: memfs.ErrIO, Final: true}
+				c.st().Files.Edit(1).Uncut = sched.Uncut{Err: memfs.ErrIO, Final: true}
 			}
 			b.ReportAllocs()
 			for b.Loop() {

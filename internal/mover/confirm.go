@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -29,14 +30,15 @@ const skipHolds = time.Minute
 const archiveHolds = time.Hour
 
 // isSkipped reports whether the bucket was asked for a pack in vain a moment ago.
-func isSkipped(st *sched.State, pack uint64) bool { return time.Now().Before(st.SkipUntil[pack]) }
+func isSkipped(st *sched.State, pack uint64) bool {
+	return time.Now().Before(st.Packs.Of(pack).SkipUntil)
+}
 
 // noteConfirmed notes that the bucket has a pack, and forgets expired entries.
 func (cs *Copies) noteConfirmed(st *sched.State, pack uint64) {
 	maps.DeleteFunc(st.Confirmed, func(_ uint64, at sched.Moment) bool { return !cs.within(at, confirmHolds) })
-	maps.DeleteFunc(st.SkipUntil, func(_ uint64, until time.Time) bool { return !time.Now().Before(until) })
-	delete(st.Bound, pack)
-	delete(st.Beyond, pack)
+	p := st.Packs.Edit(pack)
+	p.Bound, p.Beyond = nil, false
 	st.Confirmed[pack] = cs.now()
 }
 
@@ -70,7 +72,7 @@ func (cs *Copies) toConfirm(c *catalog.Catalog, st *sched.State) uint64 {
 func (cs *Copies) doubted(c *catalog.Catalog, st *sched.State) uint64 {
 	for _, pack := range cs.Bucket.Packs.Doubted() {
 		if at := c.Location(pack); at.Uploaded && !at.Evicted && cs.Warm.Sound(pack) &&
-			!st.Rechecked[pack] && !isSkipped(st, pack) && !uploadsAgain(st, pack) {
+			!st.Packs.Of(pack).Rechecked && !isSkipped(st, pack) && !uploadsAgain(st, pack) {
 			return pack
 		}
 	}
@@ -86,7 +88,7 @@ func (cs *Copies) restocks(c *catalog.Catalog, st *sched.State) bool {
 // none.
 func (cs *Copies) asksAgainAt(st *sched.State, since time.Time) (at time.Time) {
 	for _, pack := range cs.Bucket.Packs.Doubted() {
-		if until := st.SkipUntil[pack]; until.After(since) {
+		if until := st.Packs.Of(pack).SkipUntil; until.After(since) {
 			at = pace.Earliest(at, until)
 		}
 	}
@@ -100,7 +102,7 @@ func lacksObjects(c *catalog.Catalog, st *sched.State) bool {
 		return true
 	}
 	for pack := range c.PacksToUpload() {
-		if st.Lost[pack] == nil && c.Replaces(pack) {
+		if st.Packs.Of(pack).Lost == nil && c.Replaces(pack) {
 			return true
 		}
 	}
@@ -142,7 +144,9 @@ func formerPacks(c *catalog.Catalog) map[uint64]bool {
 func (cs *Copies) missing() []uint64 { return slices.Sorted(maps.Keys(cs.Sched.Status().Lacking)) }
 
 // uploadsAgain reports whether a pack is to be uploaded again, and is readable as far as is known.
-func uploadsAgain(st *sched.State, pack uint64) bool { return st.Lacking[pack] && st.Lost[pack] == nil }
+func uploadsAgain(st *sched.State, pack uint64) bool {
+	return st.Lacking[pack] && st.Packs.Of(pack).Lost == nil
+}
 
 // Distrust has the bucket confirm objects again before any local copy is removed: a bucket that has lost one object may
 // have lost others.
@@ -183,12 +187,9 @@ func (cs *Copies) answered(
 	if st.Unanswered = 0; err != nil {
 		err = fmt.Errorf("%w: %w", packs.ErrDamaged, err)
 	}
-	if !cs.Bucket.Packs.Sound(pack) {
-		st.Rechecked[pack] = true
-	}
+	p := st.Packs.Edit(pack)
+	p.Rechecked, p.Bound, p.Lost = p.Rechecked || !cs.Bucket.Packs.Sound(pack), nil, nil
 	delete(st.Confirmed, pack)
-	delete(st.Bound, pack)
-	delete(st.Lost, pack)
 	switch {
 	case !state.Uploaded: // dropped since
 		return "", nil
@@ -198,7 +199,7 @@ func (cs *Copies) answered(
 	case !state.Needed: // about to be dropped
 		return "", nil
 	case state.Evicted:
-		st.Lost[pack] = err
+		p.Lost = err
 		detail = fmt.Sprintf("the journal file that was compressed into pack %d stays", pack)
 	default:
 		st.AddLacking(pack)
@@ -211,10 +212,10 @@ func (cs *Copies) answered(
 // denied, or the server cannot read it. That must not keep other packs on the disk, so the bucket is asked about
 // another pack at once. If that request fails too, the bucket counts as failing.
 func (cs *Copies) noteUnanswered(st *sched.State, pack uint64, err error) error {
-	st.SkipUntil[pack] = time.Now().Add(skipHolds)
+	st.Packs.Edit(pack).SkipUntil = time.Now().Add(skipHolds)
 	// if the pack is to be uploaded again, the upload will show the state
 	if !cs.Bucket.Packs.Sound(pack) && !st.Lacking[pack] {
-		st.Lost[pack] = err
+		st.Packs.Edit(pack).Lost = err
 	}
 	if st.Unanswered++; st.Unanswered > 1 {
 		return err
@@ -227,7 +228,8 @@ func (cs *Copies) noteUnanswered(st *sched.State, pack uint64, err error) error 
 func noteArchived(st *sched.State, pack uint64, err error) (detail string, _ error) {
 	st.Unanswered = 0
 	delete(st.Confirmed, pack)
-	st.SkipUntil[pack], st.Bound[pack] = time.Now().Add(archiveHolds), err
+	p := st.Packs.Edit(pack)
+	p.SkipUntil, p.Bound = time.Now().Add(archiveHolds), err
 	return fmt.Sprintf("pack %d stays on the disk", pack), &passedError{err}
 }
 
@@ -235,12 +237,14 @@ func noteArchived(st *sched.State, pack uint64, err error) (detail string, _ err
 // to.
 func (cs *Copies) Bound() (err error) {
 	cs.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
-		maps.DeleteFunc(st.Bound, func(pack uint64, _ error) bool {
-			f, known := c.PackFile(pack)
-			return !known || !f.Needed
-		})
-		if packs := slices.Sorted(maps.Keys(st.Bound)); len(packs) > 0 {
-			err = fmt.Errorf("pack %d has to stay on the disk: %w", packs[0], st.Bound[packs[0]])
+		first := uint64(math.MaxUint64)
+		for pack, p := range st.Packs.All() {
+			if p.Bound == nil || pack > first {
+				continue
+			}
+			if f, _ := c.PackFile(pack); f.Needed {
+				first, err = pack, fmt.Errorf("pack %d has to stay on the disk: %w", pack, p.Bound)
+			}
 		}
 	})
 	return err

@@ -21,6 +21,6 @@ func TestWhatIsPutAgainNeedsNoAnswerBefore(t *testing.T) {
 	m := bare(&Bucket{Packs: tier})
 	m.st().AddLacking(7)
 	if err := m.noteUnanswered(m.st(), 7, errors.New("denied")); err == nil || !uploadsAgain(m.st(), 7) {
-		t.Errorf("it is not put again: %v, %v", err, m.st().Lost[7])
+		t.Errorf("it is not put again: %v, %v", err, m.st().Packs.Of(7).Lost)
 	}
 }

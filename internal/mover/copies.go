@@ -71,7 +71,7 @@ func (cs *Copies) JudgeFile(cat *catalog.Catalog, st *sched.State, file uint64) 
 	switch {
 	case f.LiveRuns == 0:
 		return Spare, 0 // none of its records can be read
-	case f.Pack == 0, cs.lacks(cat, f.Pack) && !st.Yields[file]:
+	case f.Pack == 0, cs.lacks(cat, f.Pack) && !st.Files.Of(file).Yields:
 		return onlyHere, 0
 	case cs.Warm.Sound(f.Pack):
 		return Spare, 0 // the pack is on the disk
@@ -89,7 +89,7 @@ func (cs *Copies) lacks(cat *catalog.Catalog, pack uint64) bool {
 // for the rest of this life.
 func (cs *Copies) LetGo(cat *catalog.Catalog, st *sched.State, file uint64) {
 	if f, _ := cat.File(file); cs.lacks(cat, f.Pack) {
-		st.Yields[file] = true
+		st.Files.Edit(file).Yields = true
 	}
 }
 
@@ -141,7 +141,7 @@ func (cs *Copies) Judge(st *sched.State, at catalog.Location, pack uint64) Verdi
 	case bucket == taken, bucket == unlooked:
 		return bucket
 	case uploadsAgain(st, pack) && st.Moves.Failure() == nil,
-		!cs.Bucket.Packs.Sound(pack) && !st.Rechecked[pack] && !unheard:
+		!cs.Bucket.Packs.Sound(pack) && !st.Packs.Of(pack).Rechecked && !unheard:
 		return doubted
 	case !cs.Bucket.Packs.Sound(pack):
 		return damaged
@@ -237,7 +237,7 @@ func (cs *Copies) MayFetch(st *sched.State, pack uint64, f catalog.PackFile) boo
 	if cs.Bucket == nil || !f.Uploaded || !cs.Bucket.Packs.Sound(pack) {
 		return false
 	}
-	return !time.Now().Before(st.FetchAfter[pack])
+	return !time.Now().Before(st.Packs.Of(pack).FetchAfter)
 }
 
 // IsBack notes that a pack is whole on the disk again. The bucket may lack it, so its object is checked, and uploaded
@@ -248,9 +248,8 @@ func (cs *Copies) IsBack(pack uint64) {
 	}
 	cs.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
 		st.Recutting = 0
-		noteWhole(st, pack)
+		st.PackReplaced(pack)
 		delete(st.Confirmed, pack)
-		delete(st.Rechecked, pack)
 	})
 	cs.Wake()
 }

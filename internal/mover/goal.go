@@ -2,7 +2,6 @@ package mover
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -30,18 +29,23 @@ func (cs *Copies) left(c *catalog.Catalog, st *sched.State, goal *Goal, cutting 
 		if waiting {
 			break
 		}
-		waiting = st.Lost[pack] == nil && c.Weight(pack).Oldest <= goal.File
+		waiting = st.Packs.Of(pack).Lost == nil && c.Weight(pack).Oldest <= goal.File
 	}
 	if !waiting && !cutting && goal.told == 0 {
 		goal.told = owes(c, st)
 	}
 	goal.told = reachable(c, st, goal.told)
-	maps.DeleteFunc(st.Lost, func(pack uint64, _ error) bool {
-		p, _ := c.PackFile(pack)
-		return !p.Needed
-	})
-	for _, pack := range slices.Sorted(maps.Keys(st.Lost)) {
-		err := fmt.Errorf("upload pack %d: %w", pack, st.Lost[pack])
+	var skipped []uint64
+	for pack, p := range st.Packs.All() {
+		if f, _ := c.PackFile(pack); !f.Needed {
+			p.Lost = nil
+		} else if p.Lost != nil {
+			skipped = append(skipped, pack)
+		}
+	}
+	slices.Sort(skipped)
+	for _, pack := range skipped {
+		err := fmt.Errorf("upload pack %d: %w", pack, st.Packs.Of(pack).Lost)
 		former := c.Former(pack)
 		if len(former) > 0 && !slices.ContainsFunc(former, func(o catalog.Object) bool { return st.Lacking[o.Pack] }) {
 			err = fmt.Errorf("%w; its records are still in the bucket, in the packs that it replaced, "+

@@ -43,7 +43,7 @@ func (m *Mover) st() (state *sched.State) {
 
 // Lost is why a pack cannot be read for its upload, nil if no reason is known.
 func (m *Mover) Lost(pack uint64) (err error) {
-	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { err = st.Lost[pack] })
+	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { err = st.Packs.Of(pack).Lost })
 	return err
 }
 

@@ -375,10 +375,7 @@ func (hy *Hydrator) hasCome(pack uint64) {
 	hy.due.Done(pack)
 	hy.Warm.CameBack(pack)
 	hy.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
-		noteWhole(st, pack)
-		delete(st.FetchAfter, pack)
-		delete(st.Beyond, pack)
-		delete(st.Rechecked, pack) // a damaged object can be uploaded again from this file
+		st.PackReplaced(pack)
 		for _, w := range st.Wishes {
 			w.Left = slices.DeleteFunc(slices.Clone(w.Left), func(p uint64) bool { return p == pack })
 		}

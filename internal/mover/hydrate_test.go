@@ -167,7 +167,7 @@ func TestWhenACopyMayGo(t *testing.T) {
 		},
 		{"it does not answer, and was seen to have it", func(m *Mover) { m.st().Moves[Confirm] = errStill }, Spare, false},
 		{
-			"it did not answer for this one", func(m *Mover) { m.st().SkipUntil[3] = time.Now().Add(time.Minute) },
+			"it did not answer for this one", func(m *Mover) { m.st().Packs.Edit(3).SkipUntil = time.Now().Add(time.Minute) },
 			objectUnanswered, false,
 		},
 		{"the pack is just coming", func(m *Mover) { m.st().Hydrating = 3 }, coming, false},

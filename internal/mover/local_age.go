@@ -100,7 +100,7 @@ func (ev *Evictor) outstayed(cat *catalog.Catalog, st *sched.State) uint64 {
 		case verdicts[v].open:
 			return 0 // the verdicts of the other packs are open too
 		case v == objectUnanswered:
-			s.again = min(s.again, now+time.Until(st.SkipUntil[pack]).Milliseconds()+1)
+			s.again = min(s.again, now+time.Until(st.Packs.Of(pack).SkipUntil).Milliseconds()+1)
 			i++
 		case v != Spare:
 			i++

@@ -18,19 +18,19 @@ func (cs *Copies) Restock(missing []cold.Missing) (nowhere []cold.Missing) {
 	cs.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
 		var here []uint64
 		for _, o := range missing {
-			st.Beyond[o.ID] = true
 			f, known := c.PackFile(o.ID)
 			if !known { // the pack was merged: its records are in the pack that replaced it
 				here = append(here, o.ID)
 				continue
 			}
+			st.Packs.Edit(o.ID).Beyond = true
 			if f.Evicted && !st.CanRecut(c, o.ID, f) {
 				nowhere = append(nowhere, o)
 				continue
 			}
 			cs.Bucket.Packs.Judge(o.ID, false) // so that the pack stays, or is cut again
 			if f.Evicted {
-				st.Lost[o.ID] = fmt.Errorf("%w: %w", packs.ErrDamaged, cold.ErrMissing)
+				st.Packs.Edit(o.ID).Lost = fmt.Errorf("%w: %w", packs.ErrDamaged, cold.ErrMissing)
 			} else {
 				here = append(here, o.ID)
 			}

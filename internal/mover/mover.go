@@ -105,9 +105,9 @@ func (m *Mover) Retry() {
 	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
 		st.Moves, st.Unanswered = sched.MoveErrors{}, 0
 		expectMount(st)
-		clear(st.Rechecked)
-		clear(st.SkipUntil)
-		clear(st.FetchAfter)
+		for _, p := range st.Packs.All() {
+			p.Rechecked, p.SkipUntil, p.FetchAfter = false, time.Time{}, time.Time{}
+		}
 		retryLost(st)
 	})
 	m.asks.Advance(m.asks.At() + 1)
@@ -226,7 +226,7 @@ func toUpload(c *catalog.Catalog, st *sched.State) uint64 {
 		return again
 	}
 	for p := range c.PacksToUpload() {
-		if st.Lost[p] == nil {
+		if st.Packs.Of(p).Lost == nil {
 			return p
 		}
 	}
@@ -241,7 +241,7 @@ func firstInOrder(c *catalog.Catalog, st *sched.State, next uint64) uint64 {
 	}
 	oldest := c.NewestFile(next)
 	for p := range c.PacksToUpload() {
-		if file := c.NewestFile(p); file < oldest && st.Lost[p] == nil && c.AddsRecords(p) {
+		if file := c.NewestFile(p); file < oldest && st.Packs.Of(p).Lost == nil && c.AddsRecords(p) {
 			next, oldest = p, file
 		}
 	}

@@ -27,7 +27,7 @@ func TestWhenPacksMayBeMergedInTheBucket(t *testing.T) {
 		want bool
 	}{
 		{"all is done", func(*Mover) {}, true},
-		{"a pack waits to be uploaded", func(m *Mover) { delete(m.st().Lost, 6) }, false},
+		{"a pack waits to be uploaded", func(m *Mover) { m.st().Packs.Delete(6) }, false},
 		{"the bucket was not taken in this life", func(m *Mover) { m.st().Claimed = false }, false},
 		{"it is somebody else's", func(m *Mover) { m.st().Fenced = errStill }, false},
 		{"it was not looked at", func(m *Mover) { m.st().Looked = false }, false},
@@ -35,7 +35,7 @@ func TestWhenPacksMayBeMergedInTheBucket(t *testing.T) {
 		{"it is away", func(m *Mover) { m.st().Moves[Ship] = errStill }, false},
 	} {
 		m := bare(&Bucket{Packs: &cold.Tier{}})
-		m.st().Looked, m.st().Claimed, m.st().Lost[6] = true, true, errStill
+		m.st().Looked, m.st().Claimed, m.st().Packs.Edit(6).Lost = true, true, errStill
 		if row.set(m); m.IsQuiet(c, m.st()) != row.want {
 			t.Errorf("%s: %v", row.name, !row.want)
 		}

@@ -2,7 +2,6 @@ package mover
 
 import (
 	"errors"
-	"maps"
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -37,12 +36,12 @@ func (hy *Hydrator) toRepair(c *catalog.Catalog, st *sched.State) sched.Want {
 	}
 	for _, pack := range hy.Warm.Doubted() {
 		f, _ := c.PackFile(pack)
-		if f.Needed && f.Uploaded && !f.Evicted && hy.Bucket.Packs.Sound(pack) && !time.Now().Before(st.FetchAfter[pack]) {
+		if f.Needed && !f.Evicted && hy.Copies.MayFetch(st, pack, f) {
 			return sched.Want{Pack: pack, Size: f.Size}
 		}
 	}
 	for _, pack := range hy.Bucket.Packs.Doubted() {
-		if st.Beyond[pack] || time.Now().Before(st.FetchAfter[pack]) {
+		if p := st.Packs.Of(pack); p.Beyond || time.Now().Before(p.FetchAfter) {
 			continue
 		}
 		f, _ := c.PackFile(pack)
@@ -57,13 +56,10 @@ func (hy *Hydrator) toRepair(c *catalog.Catalog, st *sched.State) sched.Want {
 // noteNotFetched notes that a pack could not be fetched, so that repairs leave it alone for repairAgain. If its object
 // is damaged, they leave it alone for a year, which means until a caller asks for it.
 func noteNotFetched(st *sched.State, pack uint64, err error) {
-	again := time.Now().Add(repairAgain)
-	if errors.Is(err, packs.ErrDamaged) {
-		again = again.AddDate(1, 0, 0)
-		st.Beyond[pack] = true
+	p := st.Packs.Edit(pack)
+	if p.FetchAfter = time.Now().Add(repairAgain); errors.Is(err, packs.ErrDamaged) {
+		p.FetchAfter, p.Beyond = p.FetchAfter.AddDate(1, 0, 0), true
 	}
-	maps.DeleteFunc(st.FetchAfter, func(_ uint64, at time.Time) bool { return !time.Now().Before(at) })
-	st.FetchAfter[pack] = again
 }
 
 // repaired settles a pack that came from the bucket and is whole on the disk again.

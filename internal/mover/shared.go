@@ -141,11 +141,6 @@ func (s *shared) RemoveIfGivenUp(pack uint64) error {
 	return nil
 }
 
-// sends notes which pack is being uploaded, 0 for none.
-func (s *shared) sends(pack uint64) {
-	s.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Sending, st.Repaired = pack, false })
-}
-
 // withHead calls do, with retries, while it holds the token for the head: one goroutine at a time may use the head.
 func (s *shared) withHead(do func() error) error {
 	select {

@@ -142,7 +142,7 @@ func (cs *Copies) uploadsFirst(c *catalog.Catalog, st *sched.State) bool {
 		return true
 	}
 	for pack := range c.PacksToUpload() {
-		if st.Lost[pack] == nil && c.Weight(pack).Oldest < st.First {
+		if st.Packs.Of(pack).Lost == nil && c.Weight(pack).Oldest < st.First {
 			return true
 		}
 	}
@@ -157,7 +157,7 @@ func (cs *Copies) oldestUncut(c *catalog.Catalog, st *sched.State) uint64 {
 		return 0
 	}
 	for f := range c.Files() {
-		if f.LiveRuns > 0 && f.Pack == 0 && st.Uncut[f.File].Err == nil {
+		if f.LiveRuns > 0 && f.Pack == 0 && st.Files.Of(f.File).Uncut.Err == nil {
 			return f.File
 		}
 	}

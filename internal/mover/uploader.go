@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -20,6 +19,15 @@ import (
 type uploader struct {
 	*shared
 	Copies *Copies
+
+	generation uint64 // of the pack's file when the present upload began
+}
+
+// sends notes which pack is being uploaded, 0 for none.
+func (u *uploader) sends(pack uint64) {
+	u.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		st.Sending, u.generation = pack, st.Packs.Of(pack).Generation
+	})
 }
 
 // upload makes an object of a pack. The upload is decided before the first byte is sent, so that the bucket never holds
@@ -90,7 +98,7 @@ func (u *uploader) uploadAgain(pack uint64, state catalog.PackFile) (string, err
 	u.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
 		u.Copies.noteConfirmed(st, pack)
 		st.DropLacking(func(p uint64) bool { return p == pack })
-		delete(st.Rechecked, pack)
+		st.Packs.Edit(pack).Rechecked = false
 	})
 	return fmt.Sprintf("pack %d is %s again, %d bytes", pack, cold.Key(state.Claim, pack), state.Size), nil
 }
@@ -120,20 +128,15 @@ func (u *uploader) unreadable(pack uint64, err error) error {
 		err = fmt.Errorf("%w: %w", packs.ErrDamaged, err)
 	}
 	u.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
-		if st.Repaired {
+		p := st.Packs.Edit(pack)
+		if p.Generation != u.generation {
 			return // the error is about the file before the repair, so the pack is tried again
 		}
-		if st.Lost[pack] = err; isPassing(err) && st.RetryLost.IsZero() {
+		if p.Lost = err; isPassing(err) && st.RetryLost.IsZero() {
 			st.RetryLost = time.Now().Add(unreadAgain)
 		}
 	})
 	return &passedError{err}
-}
-
-// noteWhole notes that a pack has a new file, so that it is not skipped for what was wrong with the old one.
-func noteWhole(st *sched.State, pack uint64) {
-	st.Repaired = st.Repaired || pack == st.Sending
-	delete(st.Lost, pack)
 }
 
 // unreadAgain is how long a pack is skipped that could not be read, but may be whole.
@@ -155,7 +158,11 @@ func retryLostIfDue(st *sched.State) time.Time {
 // retryLost has packs tried again that could not be read, but may be whole.
 func retryLost(st *sched.State) {
 	st.RetryLost = time.Time{}
-	maps.DeleteFunc(st.Lost, func(_ uint64, err error) bool { return isPassing(err) })
+	for _, p := range st.Packs.All() {
+		if isPassing(p.Lost) {
+			p.Lost = nil
+		}
+	}
 }
 
 // passedError says that a pack is skipped.

@@ -12,7 +12,7 @@ import (
 func TestAPackIsSkippedUnlessItWasRepairedDuringItsUpload(t *testing.T) {
 	m := bare(&Bucket{Packs: &cold.Tier{}}) // the files of its packs are missing
 	for _, repaired := range []uint64{3, 4} {
-		m.sends(3)
+		m.uploader.sends(3)
 		m.IsBack(repaired)
 		if _, err := m.uploader.put(3, catalog.PackFile{}); err == nil {
 			t.Fatal("a pack without a file was put")

@@ -27,9 +27,10 @@ type Scheduler struct {
 	status atomic.Pointer[Status]
 }
 
-// New returns the scheduler of a store in which no job has run yet.
+// New returns the scheduler of a store in which no job has run yet. It must be called before the first decision.
 func New(l *ledger.Ledger) *Scheduler {
-	s := &Scheduler{ledger: l, state: newState()}
+	s := &Scheduler{ledger: l, state: State{Emptied: map[uint64]bool{}, Confirmed: map[uint64]Moment{}}}
+	l.Follow(s.state.follow)
 	s.publish()
 	return s
 }
@@ -57,6 +58,7 @@ func (s *Scheduler) Deciding(
 func (s *Scheduler) Status() *Status { return s.status.Load() }
 
 func (s *Scheduler) publish() {
+	s.state.prune()
 	status := s.state.Status
 	s.status.Store(&status)
 }
