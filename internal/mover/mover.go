@@ -109,8 +109,8 @@ func (m *Mover) Retry() {
 			p.Rechecked, p.SkipUntil, p.FetchAfter = false, time.Time{}, time.Time{}
 		}
 		retryLost(st)
+		m.asks.Advance(m.asks.At() + 1) // under the lock, so that no running move records an old failure afterwards
 	})
-	m.asks.Advance(m.asks.At() + 1)
 }
 
 // Start starts the goroutines.
@@ -258,12 +258,12 @@ func (m *Mover) do(move Move, r *retries) {
 	}
 	failed := err
 	passed := errors.As(err, new(*passedError)) || m.ctx.Err() != nil
-	if passed || r.overtaken() {
-		failed = nil // the next move may succeed, or the store is closing and waiting callers are told so
-	}
 	var news bool
 	var moved uint64
 	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+		if passed || r.overtaken() {
+			failed = nil // the next move may succeed, or the store is closing and waiting callers are told so
+		}
 		news = !m.repeats(st, move.Kind, failed)
 		if st.Moves[move.Kind] = failed; !passed {
 			st.Troubles[move.Kind] = sched.Trouble{Err: err, At: m.now()}
