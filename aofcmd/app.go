@@ -158,25 +158,15 @@ func (a *app) rootCommand() *cobra.Command {
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(helpCommand(root))
 	root.SetHelpFunc(a.help)
-	if a.open != nil && len(a.args) > 0 { // many may wait for long that others have sent, and they need no other verbs
-		switch a.args[0] {
-		case "append":
-			root.AddCommand(a.appendCommand())
-			return root
-		case "cat":
-			root.AddCommand(a.catCommand())
-			return root
+	// A server may run many commands for a long time, and each needs only its own row.
+	sent := a.open != nil && len(a.args) > 0 && rowOf(a.args[0]).runs&onLeader != 0
+	for _, c := range commands() {
+		if c.build != nil && (!sent || c.name == a.args[0]) {
+			cmd := c.build(a)
+			cmd.Aliases, cmd.Hidden = strings.Fields(c.former), c.group == ""
+			root.AddCommand(cmd)
 		}
 	}
-	root.AddCommand(
-		a.appendCommand(), commitCommand(a), a.catCommand(),
-		a.lsCommand(), a.infoCommand(), a.topCommand(), a.segmentsCommand(), a.verifyCommand(), a.journalCommand(),
-		a.sealCommand(), a.trimCommand(), a.retentionCommand(), a.rmCommand(), a.forgetCommand(),
-		a.uploadCommand(), a.hydrateCommand(), a.evictCommand(), a.backupCommand(), a.mendCommand(), a.restoreCommand(), a.probeCommand(),
-		a.serveCommand(), statusCommand(a), takeCommand(a), keptCommand(a), sendCommand(a), a.tokenCommand(),
-		a.configCommand(), a.versionCommand(), a.completionCommand(), a.manCommand(),
-		a.benchCommand(), a.demoCommand(), a.demoWriterCommand(),
-	)
 	if completing(a.args) && a.open == nil { // cobra keeps what completes a flag for ever, and a program may run many verbs
 		a.completeAll(root)
 	}

@@ -218,7 +218,7 @@ func (a *app) append(ctx context.Context, ap *appender, name string, files []str
 		return err
 	}
 	defer ins.close()
-	a.writes, a.retains, ap.times = true, true, format.Times
+	a.retains, ap.times = true, format.Times
 	ap.done.Stream, ap.progress, ap.note, ap.args = name, a.newProgress(), a.note, a.args
 	if a.open != nil {
 		return a.carried(ctx, ap, ins, format)

@@ -94,7 +94,7 @@ type followedStore struct {
 }
 
 func newFollowedStore(a *app, stream, log string) *followedStore {
-	a.lockWait, a.writes, a.retains = 0, true, true // The follower does all the waiting.
+	a.lockWait, a.retains = 0, true // The follower does all the waiting.
 	return &followedStore{app: a, stream: stream, log: log}
 }
 

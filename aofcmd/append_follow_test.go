@@ -289,7 +289,7 @@ func (s *stepped) Write(b []byte) (int, error) {
 func (c *cli) ofLog(log string, flags ...string) *stepped {
 	c.t.Helper()
 	env := func(name string) string { return getenv(c.t, name) }
-	s := &stepped{app: &app{dir: c.dir, env: env}, log: log}
+	s := &stepped{app: &app{dir: c.dir, env: env, writes: true}, log: log}
 	s.app.err = s
 	cmd := s.app.appendCommand()
 	c.must(cmd.ParseFlags(flags))

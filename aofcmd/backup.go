@@ -52,7 +52,7 @@ With --json, not_copied counts packs that are only in the bucket:
 			if o.All {
 				with = a.withRecords
 			}
-			a.checks, a.writes, a.archive = true, true, args[0] == "-"
+			a.checks, a.archive = true, args[0] == "-"
 			err := with(cmd.Context(), func(v *aof.View) error { return a.backup(cmd.Context(), v, args[0], o) })
 			if a.server != nil { // what broke off came from there
 				return backupFailure(err)

@@ -17,18 +17,15 @@ import (
 	"github.com/aof2/aof/object/location"
 )
 
-// readsBucket are the verbs that take --bucket. All others change a store, or show what only its machine has.
-var readsBucket = []string{"cat", "ls", "info", "segments", "verify"}
-
 // bucketPause is how long cat -f waits between two looks at the head of a bucket.
 const bucketPause = time.Second
 
 // admitBucket is admit for a command line with --bucket. From then on the URL stands for the store's directory.
-func admitBucket(a *app, cmd *cobra.Command) (err error) {
+func admitBucket(a *app, c command, cmd *cobra.Command) (err error) {
 	if a.open != nil { // a server reads no bucket for its callers
 		return usagef("run it without the server", "--bucket cannot be used through a server")
 	}
-	if cmd.HasParent() && !slices.Contains(readsBucket, cmd.Name()) {
+	if cmd.HasParent() && c.runs&onBucket == 0 {
 		do := "select the store with --dir or --server. To set the bucket that it uploads to, use --cold"
 		switch cmd.Name() {
 		case "restore":
@@ -36,9 +33,8 @@ func admitBucket(a *app, cmd *cobra.Command) (err error) {
 		case "append":
 			do += ", and --ack bucket waits for it"
 		}
-		return usagef(do,
-			"aof %s does not work with --bucket, which is read-only and works only with %s",
-			cmd.Name(), strings.Join(readsBucket, ", "))
+		return usagef(do, "aof %s does not work with --bucket, which is read-only and works only with "+
+			"cat, ls, info, segments, verify", c.name)
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		_, setting := f.Value.(*settings.Flag)

@@ -73,7 +73,7 @@ func commitCommand(a *app) *cobra.Command {
 			if ack.value == "bucket" {
 				commit.Ack = aof.AckBucket
 			}
-			a.writes, a.retains = true, true
+			a.retains = true
 			return runCommit(cmd.Context(), a, commit)
 		},
 	}

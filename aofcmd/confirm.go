@@ -47,11 +47,11 @@ func (a *app) agree(ctx context.Context, dryRun func(*aof.View) error) error {
 // rehearse returns what dryRun prints. If another program runs the whole verb for it, the verb gets --dry-run there.
 func rehearse(a *app, asJSON bool, dryRun func() error) ([]byte, error) {
 	var plan bytes.Buffer
-	out, json, args := a.out, a.json, a.args
-	a.out, a.json = &plan, asJSON
+	out, json, args, writes := a.out, a.json, a.args, a.writes
+	a.out, a.json, a.writes = &plan, asJSON, false
 	a.args = slices.Insert(slices.Clone(args), endOfFlags(args), "--dry-run", fmt.Sprintf("--json=%t", asJSON))
 	err := dryRun()
-	a.out, a.json, a.args = out, json, args
+	a.out, a.json, a.args, a.writes = out, json, args, writes
 	if ran, is := errors.AsType[*ranElsewhere](err); is && ran.code == exitDone {
 		err = nil
 	}

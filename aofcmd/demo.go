@@ -156,9 +156,8 @@ func demoWriter(store, text string, hotFileSize int64) *exec.Cmd {
 
 func (a *app) demoWriterCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:    "demo-writer TEXT SIZE", // the directory of the text, the size of hot files
-		Hidden: true,
-		Args:   arguments(2, 2, "TEXT SIZE"),
+		Use:  "demo-writer TEXT SIZE", // the directory of the text, the size of hot files
+		Args: arguments(2, 2, "TEXT SIZE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			size, err := human.ParseSize(args[1])
 			if err != nil {

@@ -80,7 +80,7 @@ func (a *app) forgetCommand() *cobra.Command {
 			if err := a.agreeToForget(cmd.Context(), yes, plan); err != nil {
 				return err
 			}
-			a.writes, a.clears = true, true
+			a.clears = true
 			return a.withStore(cmd.Context(), false, forget)
 		},
 	}

@@ -43,37 +43,17 @@ func (a *app) help(cmd *cobra.Command, _ []string) {
 	helpSettings(w, shared)
 }
 
-// commandGroups arranges the commands in the root help. Every visible command is in one group.
-var commandGroups = []struct{ title, names string }{
-	{"Records", "append cat commit ls send"},
-	{"Server and status", "serve token status top info"},
-	{"Failover", "promote kept"},
-	{"Backup and recovery", "backup restore verify repair"},
-	{"Deletion", "retention trim rm forget"},
-	{"Bucket", "probe upload hydrate evict"},
-	{"Diagnostics", "bench journal segments seal"},
-	{"Other", "config demo completion man version help"},
-}
-
 func helpCommands(w io.Writer, root *cobra.Command) {
-	all := visible(root)
-	for _, group := range commandGroups {
-		fmt.Fprintf(w, "\n%s:\n", group.title)
-		for name := range strings.FieldsSeq(group.names) {
-			if i := slices.IndexFunc(all, func(c *cobra.Command) bool { return c.Name() == name }); i >= 0 {
-				fmt.Fprintf(w, "  %-11s %s\n", name, all[i].Short)
+	group := ""
+	for _, c := range commands() {
+		if cmd, _, err := root.Find([]string{c.name}); err == nil && !cmd.Hidden {
+			if c.group != group {
+				group = c.group
+				fmt.Fprintf(w, "\n%s:\n", group)
 			}
+			fmt.Fprintf(w, "  %-11s %s\n", c.name, cmd.Short)
 		}
 	}
-}
-
-// usualSettings are the settings that a command is normally used with. Its help lists them among its own flags.
-var usualSettings = map[string]string{
-	"serve":  "config cold hot-budget warm-budget local-age retention-age retention-bytes must-exist",
-	"upload": "config cold", "hydrate": "config cold", "evict": "config cold", "forget": "config cold",
-	"repair": "config cold", "verify": "config cold", "backup": "config cold", "cat": "cold",
-	"retention": "config retention-age retention-bytes retention-records",
-	"bench":     "hot-file-size",
 }
 
 // fewSettings is how many settings are listed with a verb.
@@ -92,13 +72,13 @@ func helpSettings(w io.Writer, shared *pflag.FlagSet) {
 }
 
 // ownFlags are the flags of a verb, without and with those for the settings of every store. For aof config these are its own,
-// and for the others those in usualSettings.
+// and for the others those in its row of the table.
 func ownFlags(cmd *cobra.Command) (own, shared *pflag.FlagSet) {
 	cmd.InitDefaultHelpFlag()
 	own, shared = pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	cmd.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
 		setting, is := f.Value.(*settings.Flag)
-		usual := cmd.Name() == "config" || slices.Contains(strings.Fields(usualSettings[cmd.Name()]), f.Name)
+		usual := cmd.Name() == "config" || slices.Contains(strings.Fields(rowOf(cmd.Name()).settings), f.Name)
 		if !usual && (f.Name == "config" || is && !setting.Setting.OfServer) {
 			shared.AddFlag(f)
 			return

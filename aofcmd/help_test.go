@@ -28,9 +28,9 @@ func TestTheRootHelpHasEveryCommandInOneGroup(t *testing.T) {
 func TestHelpListsTheUsualSettings(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t)
-	for command, names := range usualSettings {
-		for name := range strings.FieldsSeq(names) {
-			c.wantText(c.ok(command, "-h"), "\n      --"+name+" ")
+	for _, row := range commands() {
+		for name := range strings.FieldsSeq(row.settings) {
+			c.wantText(c.ok(row.name, "-h"), "\n      --"+name+" ")
 		}
 	}
 	c.wantText(c.ok("serve", "-h"), "\n      --cold ", "\n      --config ")

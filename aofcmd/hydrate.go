@@ -54,7 +54,6 @@ With --json, packs and bytes count what was downloaded:
 			if err := errors.Join(checkName(args[0]), r.check()); err != nil {
 				return err
 			}
-			a.writes = true
 			return a.hydrate(cmd.Context(), args[0], r)
 		},
 	}
@@ -81,7 +80,6 @@ With --json, packs and bytes count what was removed, and kept lists the packs th
 			if err := errors.Join(checkName(args[0]), r.check()); err != nil {
 				return err
 			}
-			a.writes = true
 			return a.evict(cmd.Context(), args[0], r)
 		},
 	}

@@ -97,7 +97,7 @@ func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error
 		a.note("there are no rolled-back records in %s", a.dir)
 		return nil
 	}
-	if a.writes = true; a.server == nil && !holdsStore(ctx, a.dir) {
+	if a.server == nil && !holdsStore(ctx, a.dir) {
 		return usagef("specify the leader with --server", "the server in %s is not the leader", a.dir)
 	}
 	var server *remote

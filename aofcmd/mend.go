@@ -50,7 +50,6 @@ func (a *app) mendCommand() *cobra.Command {
 	tier := oneOf{value: "local", choices: []string{"local", "all"}}
 	cmd := &cobra.Command{
 		Use:     "repair [BACKUP]",
-		Aliases: []string{"mend"},
 		Short:   "Repair damage from a backup, or mark unrecoverable records as lost",
 		Long:    mendHelp,
 		Example: "  aof repair\n  aof repair /mnt/backup/2026-05-31\n  aof repair --give-up",
@@ -102,7 +101,6 @@ func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most nu
 	if most.set && a.open == nil { // for another program that does it
 		a.args = slices.Insert(slices.Clone(a.args), endOfFlags(a.args), "--at-most="+most.String())
 	}
-	a.writes = true
 	return a.withStore(ctx, false, func(s *aof.Store) error {
 		if err := spareObjects(ctx, a, s, o, most); err != nil {
 			return err
@@ -218,7 +216,6 @@ type mendReport struct {
 }
 
 func (a *app) mendFrom(ctx context.Context, backup string, o aof.VerifyOptions) error {
-	a.writes = true
 	return a.withStore(ctx, false, func(s *aof.Store) error {
 		return withBackup(ctx, a.dir, backup, s.End(), func(v *aof.View) error {
 			rep, err := s.Mend(ctx, v, o)

@@ -71,11 +71,10 @@ func inspectAsFollower(ctx context.Context, s *aof.Store) (*aof.View, error) {
 
 // admitPair is admit for the directory of a pair. The directory of a follower has no records, or old ones. So the
 // verbs that look run in its server, and those that need the leader are refused.
-func admitPair(a *app, cmd *cobra.Command) error {
-	_, usesStore := awayRules[cmd.Name()]
-	looks := slices.Contains([]string{"ls", "info", "cat"}, cmd.Name())
+func admitPair(a *app, c command, cmd *cobra.Command) error {
+	looks := c.runs&onFollower != 0
 	switch file := cmd.Flags().Lookup("file"); {
-	case !usesStore || cmd.Name() == "promote" || file != nil && file.Changed:
+	case c.runs&onLeader == 0 || c.name == "promote" || file != nil && file.Changed:
 		return nil
 	case follows(a) && !looks:
 		return notHere(a.open.Turn())
@@ -95,7 +94,7 @@ func admitPair(a *app, cmd *cobra.Command) error {
 		return nil
 	}
 	switch a.pair.role = now.Pair.Role; {
-	case a.pair.role != wire.RoleFollows || cmd.Name() == "cat": // cat is a client of the server
+	case a.pair.role != wire.RoleFollows || c.name == "cat": // cat is a client of the server
 		return nil
 	case !looks:
 		return notHere(aof.Turn{Leader: now.Pair.Leader, Address: now.Pair.Address})

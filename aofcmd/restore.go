@@ -167,7 +167,7 @@ func (a *app) restore(ctx context.Context, from string, o *aof.RestoreOptions) e
 	if err := location.Check(from); err != nil {
 		return usagef("--from must be file:///directory or s3://bucket/prefix. "+backupIsStore, "--from: %v", err)
 	}
-	if a.writes = !o.DryRun; a.writes {
+	if !o.DryRun {
 		if err := checkDir(a.dir, true); err != nil {
 			return err
 		}

@@ -169,7 +169,7 @@ func (f *retentionFlags) check(args []string) error {
 
 func (a *app) retention(ctx context.Context, args []string, f *retentionFlags) error {
 	action := args[0]
-	if a.writes = !f.dry && (action == "run" || action == "set"); !a.writes {
+	if !a.writes {
 		if asked, err := a.askProgram(ctx); asked {
 			return err
 		}

@@ -43,8 +43,9 @@ func TestTheTableOfRights(t *testing.T) {
 		"retention show": aofhttp.Admin, "retention plan": aofhttp.Admin, "retention run": aofhttp.Admin,
 		"take": aofhttp.Admin, "promote": aofhttp.Admin, "repair --give-up": aofhttp.Admin,
 	}
-	for verb := range awayRules {
-		if verb == "commit" { // it never runs as a command, and has the rights of its route
+	for _, row := range commands() {
+		verb := row.name
+		if row.runs&onLeader == 0 || verb == "commit" { // commit never runs as a command, and has the rights of its route
 			continue
 		}
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(verbs)), func(line string) bool { return strings.Fields(line)[0] == verb }) {

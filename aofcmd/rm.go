@@ -39,7 +39,6 @@ With --json, id is the stream's ID for aof forget, and freed is the disk space f
 					return err
 				}
 			}
-			a.writes = true
 			return a.withStore(cmd.Context(), false, func(s *aof.Store) error { return a.rm(cmd.Context(), s, args[0]) })
 		},
 	}

@@ -23,7 +23,6 @@ With --json, each file is described as in aof segments:
 		Example: "  aof seal\n  aof seal --json",
 		Args:    arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			a.writes = true
 			return a.withStore(cmd.Context(), false, func(s *aof.Store) error { return a.seal(cmd.Context(), s) })
 		},
 	}

@@ -72,7 +72,6 @@ func sendCommand(a *app) *cobra.Command {
 				return usagef("for example: aof send --stop https://centre.example:4637",
 					"--stop accepts only the URL, and applies to all streams")
 			}
-			a.writes = true
 			return a.withView(cmd.Context(), func(v *aof.View) error { return stopSending(a, v, args[0], s.url) })
 		},
 	}, bucketSetting))

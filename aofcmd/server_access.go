@@ -23,43 +23,15 @@ import (
 	"github.com/aof2/aof/internal/settings"
 )
 
-// awayRule says what somebody on another machine needs to run a verb on the store of this one.
-type awayRule struct {
-	// needs returns the right, and the stream that it is for, "" for the store. 0 is no right: the verb looks at the rights itself.
-	needs func(args []string) (right aofhttp.Right, stream string, err error)
-	texts []string // flags that take any text, and name no file
-}
+// permission returns the right that a remote caller needs for these arguments, and its stream, or "" for the store.
+// With the right 0, the command checks the rights itself.
+type permission func(args []string) (right aofhttp.Right, stream string, err error)
 
-// awayRules has every verb that runs on a store which somebody else has open. A verb that is not here is refused, and so is a flag that could
-// name a file: nothing that is typed on another machine reads or writes files of this one, but for what the store does by itself.
-var awayRules = map[string]awayRule{
-	// append also needs aofhttp.Create where it makes the stream.
-	"append":    {needs: ofStream(aofhttp.Append), texts: []string{"delimiter", "type", "header"}},
-	"commit":    {needs: ofStore(0)}, // POST /v1/commits checks the rights
-	"cat":       {needs: ofStreams, texts: []string{"type", "find"}},
-	"ls":        {needs: ofStore(0)}, // it shows those streams that there is a right for
-	"info":      {needs: ofStreamOrStore(aofhttp.Read)},
-	"trim":      {needs: ofStream(aofhttp.Trim)},
-	"rm":        {needs: ofStream(aofhttp.Delete)},
-	"retention": {needs: ofRetention},
-	"segments":  {needs: ofStore(aofhttp.Watch)},
-	"verify":    {needs: ofStore(aofhttp.Admin)},
-	"journal":   {needs: ofStore(aofhttp.Admin)},
-	"promote":   {needs: ofStore(aofhttp.Admin)},
-	"seal":      {needs: ofStore(aofhttp.Admin)},
-	"forget":    {needs: ofStore(aofhttp.Admin)},
-	"upload":    {needs: ofStore(aofhttp.Admin)},
-	"hydrate":   {needs: ofStore(aofhttp.Admin)},
-	"evict":     {needs: ofStore(aofhttp.Admin)},
-	"repair":    {needs: ofMend},
-	"backup":    {needs: ofBackup},
-}
-
-func ofStore(right aofhttp.Right) func([]string) (aofhttp.Right, string, error) {
+func ofStore(right aofhttp.Right) permission {
 	return func([]string) (aofhttp.Right, string, error) { return right, "", nil }
 }
 
-func ofStream(right aofhttp.Right) func([]string) (aofhttp.Right, string, error) {
+func ofStream(right aofhttp.Right) permission {
 	return func(args []string) (aofhttp.Right, string, error) { return right, args[0], checkName(args[0]) }
 }
 
@@ -71,13 +43,11 @@ func ofStreams(args []string) (aofhttp.Right, string, error) {
 	return ofStream(aofhttp.Read)(args)
 }
 
-func ofStreamOrStore(right aofhttp.Right) func([]string) (aofhttp.Right, string, error) {
-	return func(args []string) (aofhttp.Right, string, error) {
-		if len(args) == 0 {
-			return aofhttp.Watch, "", nil
-		}
-		return ofStream(right)(args)
+func ofInfo(args []string) (aofhttp.Right, string, error) {
+	if len(args) == 0 {
+		return aofhttp.Watch, "", nil
 	}
+	return ofStream(aofhttp.Read)(args)
 }
 
 func ofRetention(args []string) (aofhttp.Right, string, error) {
@@ -98,58 +68,53 @@ func ofBackup(args []string) (aofhttp.Right, string, error) {
 	return aofhttp.Admin, "", nil
 }
 
-// needsNoStore are the verbs that mean this machine wherever the store is.
-var needsNoStore = []string{"aof", "send", "help", "version", "completion", "man", "probe", "bench", "demo", "demo-writer", cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd}
-
-// asksItself are the verbs that ask a server by themselves, instead of running there.
-var asksItself = []string{"kept", "top", "status"}
-
 // admit is called before every verb. It finds out whether the store is on another machine, and refuses what does not work there, or what
 // somebody on another machine may not do here.
 func (a *app) admit(cmd *cobra.Command, args []string) error {
 	if err := a.settleTimes(cmd.Flags()); err != nil {
 		return err
 	}
-	if len(cmd.Aliases) > 0 { // released servers know the command only by its older name
+	c := rowOf(cmd.Name())
+	a.writes = c.writes(cmd.Flags(), args)
+	if c.former != "" {
 		_, rest, _ := cmd.Root().Find(a.args) // which has found cmd
-		a.args = append([]string{cmd.Aliases[0]}, rest...)
+		a.args = append([]string{c.former}, rest...)
 	}
 	if cmd.Flags().Changed("bucket") {
-		return admitBucket(a, cmd)
+		return admitBucket(a, c, cmd)
 	}
 	if a.open == nil {
 		if err := a.chooseServer(cmd); err != nil {
 			return err
 		}
 		if a.server == nil {
-			return admitPair(a, cmd)
+			return admitPair(a, c, cmd)
 		}
 	}
-	if a.open == nil && slices.Contains(asksItself, cmd.Name()) {
+	if a.open == nil && c.runs&asClient != 0 {
 		return nil
 	}
-	rule, known := awayRules[cmd.Name()]
-	if !known {
+	if c.runs&onLeader == 0 {
 		return usagef("run it there, or select a local store with --dir", "%s works only on the machine of the store",
 			cmd.CommandPath())
 	}
 	if a.open != nil && a.caller == nil {
-		return admitPair(a, cmd) // the owner
+		return admitPair(a, c, cmd) // the owner
 	}
 	if in := memory.AccountOf(cmd.Context()); in != nil {
 		cmd.SetContext(memory.WithAccount(cmd.Context(), verbAccount{in}))
 	}
-	if err := rule.refuses(cmd.Flags()); err != nil {
+	if err := refuseFileFlags(cmd.Flags(), strings.Fields(c.texts)); err != nil {
 		return err
 	}
-	right, stream, err := rule.needs(args)
+	right, stream, err := c.needs(args)
 	if err == nil && right != 0 {
 		err = a.may(right, stream)
 	}
 	if err != nil {
 		return err
 	}
-	return admitPair(a, cmd)
+	return admitPair(a, c, cmd)
 }
 
 // verbAccount is the account of a request, whose refusal ends a verb.
@@ -163,14 +128,14 @@ func (v verbAccount) Hold(bytes int64) error {
 	return nil
 }
 
-// refuses refuses flags that could name a file.
-func (r *awayRule) refuses(flags *pflag.FlagSet) (err error) {
+// refuseFileFlags refuses flags that could name a file, so that no remote caller can make a server read or write one.
+func refuseFileFlags(flags *pflag.FlagSet, texts []string) (err error) {
 	flags.Visit(func(f *pflag.Flag) {
 		switch f.Value.(type) {
 		case *number, *oneOf, *moment, *cursorFlag, *streamNumber, *ageFlag, *keptFlag, *countFlag, *waitFlag, *settings.Flag: // no setting has an effect on a store that is open
 			return
 		}
-		if f.Value.Type() != "bool" && !slices.Contains(r.texts, f.Name) && !slices.Contains(serverFlags, f.Name) {
+		if f.Value.Type() != "bool" && !slices.Contains(texts, f.Name) && !slices.Contains(serverFlags, f.Name) {
 			err = usagef("run it there", "--%s works only on the machine of the store", f.Name)
 		}
 	})
@@ -217,7 +182,7 @@ func (a *app) serverNamed(flags *pflag.FlagSet) string {
 func (a *app) chooseServer(cmd *cobra.Command) (err error) {
 	text := a.serverNamed(cmd.Flags())
 	switch {
-	case text == "" || slices.Contains(needsNoStore, cmd.Name()):
+	case text == "" || rowOf(cmd.Name()).runs&alwaysHere != 0:
 		return nil
 	case cmd.Name() == "kept": // the directory has the records, and the server gets them
 	case a.serverURL != "" && cmd.Flags().Changed("dir"):

@@ -213,7 +213,7 @@ func TestAVerbWithoutARuleIsRefused(t *testing.T) {
 	root.InitDefaultHelpCmd()
 	refused := 0
 	for _, cmd := range root.Commands() {
-		if _, known := awayRules[cmd.Name()]; known {
+		if rowOf(cmd.Name()).runs&onLeader != 0 {
 			continue
 		}
 		refused++

@@ -14,9 +14,8 @@ import (
 
 func takeCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "promote",
-		Aliases: []string{"take"},
-		Short:   "Make the follower the leader immediately",
+		Use:   "promote",
+		Short: "Make the follower the leader immediately",
 		Long: `Make the follower the leader now, without waiting for the lease to expire. Use it only when you
 know that the leader is down. If the bucket shows that the leader is still active, promote exits
 with 4. For a planned handover, stop the leader instead.
@@ -39,7 +38,6 @@ type takeReport struct {
 }
 
 func take(ctx context.Context, a *app) error {
-	a.writes = true
 	switch {
 	case a.pair.servers != "":
 		return usagef("give --server only the follower's URL", "only one machine can be promoted")

@@ -108,7 +108,6 @@ func (a *app) token(args []string, f *tokenFlags) error {
 		if err := tokenfile.Revoke(path, args[1]); err != nil {
 			return tokenFailure(path, args[1], err)
 		}
-		a.writes = true
 		return a.report(tokenReport{Name: args[1]}, func(w io.Writer) { fmt.Fprintf(w, "revoked %s\n", quoteName(args[1])) })
 	case slices.Contains([]string{"create", "list", "change", "revoke"}, args[0]):
 		return usagef(how, "aof token %s cannot be used with %s", args[0], plural(len(args)-1, "name"))
@@ -130,7 +129,6 @@ func (a *app) createToken(path, name string, f *tokenFlags) error {
 		return tokenFailure(path, name, err)
 	}
 	noteStars(a.note, f.allow)
-	a.writes = true // the report has the secret, which must not get lost
 	return a.report(tokenReport{Name: name, Secret: secret, Allow: t.Allow, Expires: t.Expires}, func(w io.Writer) { fmt.Fprintln(w, secret) })
 }
 
@@ -169,7 +167,6 @@ func (a *app) changeToken(path, name string, f *tokenFlags) error {
 		return tokenFailure(path, name, err)
 	}
 	noteStars(a.note, f.allow)
-	a.writes = true
 	return a.report(tokenReport{Name: now.Name, Allow: now.Allow, Expires: now.Expires}, func(w io.Writer) {
 		end := ""
 		if !now.Expires.IsZero() {

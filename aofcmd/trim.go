@@ -50,7 +50,6 @@ With --json, first is the oldest remaining record (or next), and freed is the di
 					return err
 				}
 			}
-			a.writes = true
 			return a.withStore(cmd.Context(), false, func(s *aof.Store) error {
 				return a.trim(cmd.Context(), s, args[0], &what)
 			})

@@ -46,7 +46,6 @@ and last are present with STREAM, and objects_left if obsolete objects could not
 		Example: "  aof upload --cold s3://backups/orders\n  AOF_COLD=file:///mnt/bucket aof upload orders --json",
 		Args:    arguments(0, 1, "[STREAM]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a.writes = true
 			if len(args) == 0 {
 				return a.upload(cmd.Context(), "")
 			}
