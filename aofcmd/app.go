@@ -47,6 +47,7 @@ type app struct {
 	limits   bool   // it trims by the limits that the command line names, also where a program has the store open
 	clock    clock
 	env      environment
+	at       storeLocation
 	looked   bool // the store has been looked into, and what is to be said of it was said
 
 	// Of a verb that opens a store.
@@ -220,15 +221,8 @@ func (a *app) note(format string, args ...any) {
 	fmt.Fprintf(a.err, "aof: note: %s\n", human.Visible(fmt.Sprintf(format, args...)))
 }
 
-// settle finds out what the settings are for a store that is there, or with create may be made. If the store is on
-// another machine, the whole verb runs there.
-func (a *app) settle(ctx context.Context, create bool) (e *settings.Effective, err error) {
-	switch {
-	case a.open != nil:
-		return a.settings, nil
-	case a.server != nil:
-		return nil, a.atServer(ctx)
-	}
+// settle loads the settings of the directory's store, which must exist unless create is set.
+func (a *app) settle(create bool) (e *settings.Effective, err error) {
 	if err = checkDir(a.dir, create); err != nil {
 		return nil, err
 	}
@@ -250,52 +244,40 @@ func (a *app) settle(ctx context.Context, create bool) (e *settings.Effective, e
 	return e, nil
 }
 
-// withStore opens the store, runs use and closes it. With create the store is
-// made when it is absent; otherwise its absence is ErrNotFound.
-//
-// If another program has the store open and runs commands, the whole verb runs there.
-func (a *app) withStore(ctx context.Context, create bool, use func(*aof.Store) error) error {
-	if a.open != nil {
-		return a.withOpen(use)
-	}
-	return a.withOwn(ctx, create, use, func(locked error) error { return a.elsewhere(ctx, locked) })
-}
-
-// withOwn opens the store, runs use and closes it. If another program has the store, beside decides: ErrLocked has the
-// opening tried again.
-func (a *app) withOwn(ctx context.Context, create bool, use func(*aof.Store) error, beside func(locked error) error) error {
-	e, err := a.settle(ctx, create)
+// useStore opens the store, runs use and closes it.
+func (d atDirectory) useStore(ctx context.Context, create bool, use func(*aof.Store) error, beside onLocked) error {
+	e, err := d.settle(create)
 	if err != nil {
 		return err
 	}
 	done, isNew := false, false
 	cold := e.Given.Bucket
-	if a.clears && cold != "" && a.isBackup(ctx) {
+	if d.clears && cold != "" && d.isBackup(ctx) {
 		cold = ""
 	}
 	err = withBucket(ctx, cold, func(bucket object.Store) error {
-		o, watch := e.Given.Options, &storeWatch{told: a.told}
-		o.Cold, o.NewBucket, o.OnEvent, o.RetentionManual, o.Logger = bucket, a.newBucket, watch.event, !a.retains, a.log
-		o.UploadOnClose = a.log != nil // only aof serve has a logger
-		if o.UploadEvery = a.uploadEvery; !a.lasts {
+		o, watch := e.Given.Options, &storeWatch{told: d.told}
+		o.Cold, o.NewBucket, o.OnEvent, o.RetentionManual, o.Logger = bucket, d.newBucket, watch.event, !d.retains, d.log
+		o.UploadOnClose = d.log != nil // only aof serve has a logger
+		if o.UploadEvery = d.uploadEvery; !d.lasts {
 			o.UploadEvery = aof.Forever
 		}
 		var s *aof.Store
-		open := opener(ctx, a, bucket)
-		err := a.patiently(ctx, func() (err error) {
-			isNew = create && errors.Is(checkDir(a.dir, false), aof.ErrNotFound)
-			if s, err = open(&o); errors.Is(err, aof.ErrLocked) && a.log == nil {
+		open := opener(ctx, d.app, bucket)
+		err := d.patiently(ctx, func() (err error) {
+			isNew = create && errors.Is(checkDir(d.dir, false), aof.ErrNotFound)
+			if s, err = open(&o); errors.Is(err, aof.ErrLocked) && d.log == nil {
 				err = beside(err)
 			}
 			return err
 		})
 		if err != nil {
-			return openFailure(a.dir, create, err)
+			return openFailure(d.dir, create, err)
 		}
 		if isNew {
-			a.noteNew()
+			d.noteNew()
 		}
-		a.noteRecovery(s.Recovery())
+		d.noteRecovery(s.Recovery())
 		err = use(s)
 		done = err == nil
 		if closing := s.Close(); closing == nil {
@@ -303,11 +285,11 @@ func (a *app) withOwn(ctx context.Context, create bool, use func(*aof.Store) err
 		} else {
 			err = errors.Join(err, closing)
 		}
-		noteUpgrade(a.note, watch)
-		a.noteBucket(watch, err)
+		noteUpgrade(d.note, watch)
+		d.noteBucket(watch, err)
 		return err
 	})
-	return a.afterwards(done, err)
+	return d.afterwards(done, err)
 }
 
 // noteNew says where a store was made, unless AOF_DIR names that directory. Where nobody names one, as in a new
@@ -355,38 +337,6 @@ func (a *app) afterwards(done bool, err error) error {
 	return nil
 }
 
-// withView inspects the store without its lock and without its bucket, runs use and
-// closes the view.
-func (a *app) withView(ctx context.Context, use func(*aof.View) error) error {
-	if a.bucket != "" {
-		return viewBucket(ctx, a, use)
-	}
-	if a.server != nil {
-		return a.atServer(ctx)
-	}
-	if a.open == nil {
-		if err := checkDir(a.dir, false); err != nil {
-			return err
-		}
-	}
-	return a.view(ctx, nil, use)
-}
-
-// withRecords is withView with the bucket that the settings name.
-func (a *app) withRecords(ctx context.Context, use func(*aof.View) error) error {
-	if a.bucket != "" {
-		return viewBucket(ctx, a, use)
-	}
-	e, err := a.settle(ctx, false)
-	if err != nil {
-		return err
-	}
-	if a.open != nil {
-		return a.view(ctx, e.Given.Cold, use)
-	}
-	return withBucket(ctx, e.Given.Bucket, func(bucket object.Store) error { return a.view(ctx, bucket, use) })
-}
-
 // view inspects the store, runs use and closes it.
 func (a *app) view(ctx context.Context, bucket object.Store, use func(*aof.View) error) error {
 	return a.viewWith(ctx, &aof.Options{Cold: bucket}, use)
@@ -399,7 +349,7 @@ func (a *app) viewWith(ctx context.Context, o *aof.Options, use func(*aof.View) 
 	if _, err := o.Effective(); err != nil { // or Inspect would be taken to say that there is no store
 		return misfit(err)
 	}
-	inspect := func() (*aof.View, error) { return a.views.inspect(ctx, a.localDir(), o) }
+	inspect := func() (*aof.View, error) { return a.views.inspect(ctx, a.at.localDir(), o) }
 	if follows(a) { // its directory has no records
 		inspect = func() (*aof.View, error) { return inspectAsFollower(ctx, a.open) }
 	}

@@ -25,7 +25,7 @@ import (
 // carried runs an append that was typed elsewhere.
 func (a *app) carried(ctx context.Context, ap *appender, ins inputs, format records.Format) error {
 	a.endless.Store(true) // nobody knows whether more input comes
-	return a.withOpen(func(s *aof.Store) error {
+	return a.withStore(ctx, false, func(s *aof.Store) error {
 		near, err := a.nearTarget(ctx, s, ap.done.Stream, ap.expect)
 		if err != nil {
 			return err

@@ -290,7 +290,7 @@ func (c *cli) ofLog(log string, flags ...string) *stepped {
 	c.t.Helper()
 	env := func(name string) string { return getenv(c.t, name) }
 	s := &stepped{app: &app{dir: c.dir, env: env, writes: true}, log: log}
-	s.app.err = s
+	s.app.err, s.app.at = s, atDirectory{s.app}
 	cmd := s.app.appendCommand()
 	c.must(cmd.ParseFlags(flags))
 	cmd.PreRun(cmd, nil)

@@ -77,7 +77,7 @@ func (t *lastingTarget) append(ctx context.Context, b *aof.Batch) (aof.Seq, erro
 			t.shared = true
 			continue
 		case away:
-			t.tell("%s is unreachable. From this input, %s durable, and the rest will be sent when it is back", t.who(),
+			t.tell("%s is unreachable. From this input, %s durable, and the rest will be sent when it is back", t.at.who(),
 				isAre(t.records, "record"))
 		case errors.Is(err, aof.ErrFull) && t.terms.WhenFull == aof.WaitWhenFull:
 			t.tell("the store is full, so appends are waiting for space: %s",
@@ -105,7 +105,7 @@ func (t *lastingTarget) tell(format string, args ...any) {
 
 func (t *lastingTarget) inDoubt(lost *aofclient.LostError, b *aof.Batch) error {
 	return &doubtError{next: cmp.Or(b.ExpectNext, t.heard.Next), records: uint64(len(b.Records)), shared: b.ExpectNext == 0, error: &failure{
-		code: exitUnavailable, err: lost, what: t.who() + " disconnected while records were in flight: " + plain(lost.Err),
+		code: exitUnavailable, err: lost, what: t.at.who() + " disconnected while records were in flight: " + plain(lost.Err),
 		do: "make sure that it is running again",
 	}}
 }

@@ -48,12 +48,12 @@ With --json, not_copied counts packs that are only in the bucket:
 					return err
 				}
 			}
-			with := a.withView
+			kind := ofFiles
 			if o.All {
-				with = a.withRecords
+				kind = ofRecords
 			}
 			a.checks, a.archive = true, args[0] == "-"
-			err := with(cmd.Context(), func(v *aof.View) error { return a.backup(cmd.Context(), v, args[0], o) })
+			err := a.at.useView(cmd.Context(), kind, func(v *aof.View) error { return a.backup(cmd.Context(), v, args[0], o) })
 			if a.server != nil { // what broke off came from there
 				return backupFailure(err)
 			}
@@ -138,7 +138,7 @@ func (a *app) backup(ctx context.Context, v *aof.View, to string, o *aof.BackupO
 
 // copyTokens gives a backup the file by which a server knows its clients, if there is one. to is a directory, or - for the archive.
 func (a *app) copyTokens(to string) error {
-	from := filepath.Join(a.localDir(), tokenfile.Name)
+	from := filepath.Join(a.at.localDir(), tokenfile.Name)
 	content, err := os.ReadFile(from)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

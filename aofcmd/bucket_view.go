@@ -22,9 +22,6 @@ const bucketPause = time.Second
 
 // admitBucket is admit for a command line with --bucket. From then on the URL stands for the store's directory.
 func admitBucket(a *app, c command, cmd *cobra.Command) (err error) {
-	if a.open != nil { // a server reads no bucket for its callers
-		return usagef("run it without the server", "--bucket cannot be used through a server")
-	}
 	if cmd.HasParent() && c.runs&onBucket == 0 {
 		do := "select the store with --dir or --server. To set the bucket that it uploads to, use --cold"
 		switch cmd.Name() {
@@ -56,10 +53,9 @@ func admitBucket(a *app, c command, cmd *cobra.Command) (err error) {
 	return nil
 }
 
-// viewBucket inspects the bucket of --bucket, runs use and closes the view.
-func viewBucket(ctx context.Context, a *app, use func(*aof.View) error) (err error) {
+func (b atBucket) useView(ctx context.Context, _ viewKind, use func(*aof.View) error) (err error) {
 	var v *aof.View
-	bucket, err := location.OpenExisting(ctx, a.bucket)
+	bucket, err := location.OpenExisting(ctx, b.bucket)
 	if err == nil {
 		defer func() { err = errors.Join(err, bucket.Close()) }()
 		v, err = aof.InspectBucket(ctx, bucket, nil)
@@ -69,20 +65,20 @@ func viewBucket(ctx context.Context, a *app, use func(*aof.View) error) (err err
 	switch {
 	case errors.Is(err, aof.ErrNotFound), errors.Is(err, fs.ErrNotExist):
 		return &failure{
-			code: exitNotFound, err: err, what: "there is no store at " + a.bucket,
+			code: exitNotFound, err: err, what: "there is no store at " + b.bucket,
 			do: "use the full URL with its prefix, as in the store's cold setting. A directory may be " +
 				"unmounted or renamed. If the store has not uploaded yet, run `aof upload` on it",
 		}
 	case err != nil:
 		return err
 	}
-	a.noteRecovery(v.Recovery())
+	b.noteRecovery(v.Recovery())
 	return errors.Join(use(v), v.Close())
 }
 
 // followBucket looks until all is printed, each time after the bucket of --bucket has changed.
 func followBucket(ctx context.Context, a *app, look func(*aof.View) (complete bool, err error)) error {
-	return viewBucket(ctx, a, func(v *aof.View) error {
+	return a.at.useView(ctx, ofRecords, func(v *aof.View) error {
 		for told := false; ; {
 			end := v.End()
 			complete, err := look(v)

@@ -313,7 +313,7 @@ func (a *app) catOne(ctx context.Context, name string, o catOptions) error {
 
 // catSnapshot prints a stream as it is now, without the store's lock: also while somebody else reads it.
 func (a *app) catSnapshot(ctx context.Context, name string, o catOptions) error {
-	return a.withRecords(ctx, func(v *aof.View) error {
+	return a.at.useView(ctx, ofRecords, func(v *aof.View) error {
 		s, err := viewedSource(a.dir, v, name)
 		if err != nil {
 			return err

@@ -45,7 +45,10 @@ func followViews(ctx context.Context, a *app, look func(*aof.View) (complete boo
 	if a.bucket != "" {
 		return followBucket(ctx, a, look)
 	}
-	e, err := a.settle(ctx, false)
+	if a.server != nil {
+		return a.at.forward(ctx, nil)
+	}
+	e, err := a.settle(false)
 	if err != nil {
 		return err
 	}

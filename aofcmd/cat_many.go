@@ -83,7 +83,7 @@ func (a *app) catMany(ctx context.Context, names []string, o catOptions) error {
 	c := &manyCat{app: a, names: names, options: o, printer: a.printer(&o)}
 	c.printer.position = o.after.position
 	look := func(ctx context.Context) error {
-		return a.withRecords(ctx, func(v *aof.View) error { return c.look(ctx, c.shelfOf(v, v.StoreReader)) })
+		return a.at.useView(ctx, ofRecords, func(v *aof.View) error { return c.look(ctx, c.shelfOf(v, v.StoreReader)) })
 	}
 	carried := o.local || o.keepGoing
 	if o.follow && !o.inBucket && (a.server == nil || carried) && a.pair.role == "" && !follows(a) {
@@ -116,7 +116,7 @@ func (c *manyCat) follow(ctx context.Context) error {
 		return p.complete(), err
 	}
 	if c.open != nil {
-		return lookAgain(ctx, c.localDir(), func() (bool, error) { return look(c.shelfOf(c.open, c.open.Reader)) })
+		return lookAgain(ctx, c.at.localDir(), func() (bool, error) { return look(c.shelfOf(c.open, c.open.Reader)) })
 	}
 	return followViews(ctx, c.app, func(v *aof.View) (bool, error) { return look(c.shelfOf(v, v.StoreReader)) })
 }

@@ -21,16 +21,7 @@ func (a *app) reading(ctx context.Context, carried, follows bool, near func(*aof
 	if carried {
 		return a.withStore(ctx, false, near)
 	}
-	var s *remote
-	beside, err := a.withStoreOr(ctx, false, near, func() (err error) {
-		s, err = a.connect(ctx, "", follows)
-		return err
-	})
-	if !beside {
-		return err
-	}
-	defer s.close()
-	return far(s)
+	return nearOrServed(ctx, a, follows, near, far)
 }
 
 // readingFor is app.reading for the flags of a cat. A search runs in the server if that runs verbs, so that only the

@@ -188,7 +188,7 @@ func commitAt(ctx context.Context, s *remote, commit *aof.Commit) (receipt aof.R
 	var answer *aofclient.AnswerError
 	if errors.As(err, &answer) && answer.Kind == "invalid" && answer.Status == http.StatusNotFound &&
 		!errors.Is(err, aof.ErrUnsettled) {
-		err = &failure{code: exitUnavailable, err: err, what: s.who() + ": " + answer.Detail, do: "nothing was appended"}
+		err = &failure{code: exitUnavailable, err: err, what: s.at.who() + ": " + answer.Detail, do: "nothing was appended"}
 	}
 	return receipt, err
 }

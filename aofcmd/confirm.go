@@ -28,7 +28,7 @@ func (a *app) isAsked() bool {
 			return false
 		}
 	}
-	return a.open == nil
+	return true
 }
 
 // agree shows somebody at a terminal what the verb would delete, which is what its --dry-run says, and asks whether it may. Scripts are not asked.

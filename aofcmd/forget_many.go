@@ -111,7 +111,7 @@ func isBackup(s *aof.Store) bool { return s.Recovery().Backup && s.Options().Col
 // isBackup reports whether the bucket that the settings name is not that of the store, but of its original. Whatever keeps that from being
 // seen is met again when the store is opened.
 func (a *app) isBackup(ctx context.Context) bool {
-	v, err := aof.Inspect(ctx, a.localDir(), nil)
+	v, err := aof.Inspect(ctx, a.at.localDir(), nil)
 	if err != nil {
 		return false
 	}

@@ -43,12 +43,12 @@ one second of records. lag_records is absent while a program has the store open:
 		Args:    arguments(0, 1, "[STREAM]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return a.withLimits(cmd.Context(), func(v *aof.View) error { return a.infoStore(cmd.Context(), v) })
+				return a.at.useView(cmd.Context(), ofLimits, func(v *aof.View) error { return a.infoStore(cmd.Context(), v) })
 			}
 			if err := checkName(args[0]); err != nil {
 				return err
 			}
-			return a.withLimits(cmd.Context(), func(v *aof.View) error { return a.info(cmd.Context(), v, args[0]) })
+			return a.at.useView(cmd.Context(), ofLimits, func(v *aof.View) error { return a.info(cmd.Context(), v, args[0]) })
 		},
 	}
 	return a.jsonFlag(a.settingFlags(cmd, limitSettings))

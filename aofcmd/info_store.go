@@ -117,7 +117,8 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 		}
 	}
 	line, lacks := bucketLine(ctx, a, v)
-	if n, uploads := onlyHere(v); a.bucket == "" && !follows(a) && (uploads || a.settings.Given.Bucket != "") {
+	ofBucket := a.bucket != "" || follows(a)
+	if n, uploads := onlyHere(v); !ofBucket && (uploads || a.settings.Given.Bucket != "") {
 		if r.OnlyHere = cmp.Or(lacks, &n); uploads { // the directory does not say what the tail has
 			r.Gone = goneDirectory(a.settings.Given.Bucket)
 		}
@@ -161,7 +162,7 @@ func (a *app) infoStore(ctx context.Context, v *aof.View) error {
 		if r.OnlyHere != nil {
 			rows = append(rows, "backlog\t"+r.onlyHereText(v.Recovery()))
 		}
-		if a.bucket != "" || follows(a) {
+		if ofBucket {
 			rows = knownToBucket(rows)
 		}
 		table(w, slices.Concat(rows, missingRows(r.Missing), sendsRows(&a.clock, r.Sends), r.sendersReport.rows(&a.clock))...)

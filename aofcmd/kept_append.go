@@ -100,8 +100,7 @@ func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error
 	if a.server == nil && !holdsStore(ctx, a.dir) {
 		return usagef("specify the leader with --server", "the server in %s is not the leader", a.dir)
 	}
-	var server *remote
-	run := func(store committer, open againOpener) error {
+	run := func(store committer, open againOpener, server *remote) error {
 		for _, k := range all {
 			g := &again{Dir: filepath.Join(a.dir, k.Dir), kept: k, store: store, open: open, note: a.note, equal: equal}
 			if err := g.run(ctx); errors.Is(err, errEqual) {
@@ -119,16 +118,8 @@ func appendKept(ctx context.Context, a *app, all []aof.Kept, equal string) error
 		}
 		return nil
 	}
-	here := func(s *aof.Store) error { return run(s, openerOfStore(s)) }
-	_, err := a.withStoreOr(ctx, false, here, func() (err error) {
-		server, err = a.connect(ctx, "", false)
-		return err
-	})
-	if server == nil {
-		return err
-	}
-	defer server.close()
-	return run(server.client, openerOfServer(server))
+	here := func(s *aof.Store) error { return run(s, openerOfStore(s), nil) }
+	return nearOrServed(ctx, a, false, here, func(s *remote) error { return run(s.client, openerOfServer(s), s) })
 }
 
 // holdsStore reports whether a directory has a store. The directory of a follower has none, and must not get one.

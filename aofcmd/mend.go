@@ -98,7 +98,7 @@ func (a *app) giveUp(ctx context.Context, o aof.VerifyOptions, yes bool, most nu
 			most = number{value: shown, set: true}
 		}
 	}
-	if most.set && a.open == nil { // for another program that does it
+	if most.set { // for another program that does it
 		a.args = slices.Insert(slices.Clone(a.args), endOfFlags(a.args), "--at-most="+most.String())
 	}
 	return a.withStore(ctx, false, func(s *aof.Store) error {

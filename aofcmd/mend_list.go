@@ -23,7 +23,7 @@ func (a *app) listMissing(ctx context.Context, o aof.VerifyOptions, backups []st
 			return 0, err // failed writes may have caused this, and the files do not show those
 		}
 	}
-	err = a.withRecords(ctx, func(v *aof.View) error {
+	err = a.at.useView(ctx, ofRecords, func(v *aof.View) error {
 		if why := v.Recovery().ReadOnly; why != nil {
 			return why // more may be missing than anybody knows
 		}

@@ -73,12 +73,7 @@ func inspectAsFollower(ctx context.Context, s *aof.Store) (*aof.View, error) {
 // verbs that look run in its server, and those that need the leader are refused.
 func admitPair(a *app, c command, cmd *cobra.Command) error {
 	looks := c.runs&onFollower != 0
-	switch file := cmd.Flags().Lookup("file"); {
-	case c.runs&onLeader == 0 || c.name == "promote" || file != nil && file.Changed:
-		return nil
-	case follows(a) && !looks:
-		return notHere(a.open.Turn())
-	case a.open != nil || a.server != nil || pairName(a.dir) == "":
+	if c.runs&onLeader == 0 || c.name == "promote" || cmd.Flags().Changed("file") || pairName(a.dir) == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), pairLook)
@@ -99,7 +94,7 @@ func admitPair(a *app, c command, cmd *cobra.Command) error {
 	case !looks:
 		return notHere(aof.Turn{Leader: now.Pair.Leader, Address: now.Pair.Address})
 	}
-	return a.elsewhere(cmd.Context(), stoppedPair(a.dir, "its server is shutting down"))
+	return a.at.forward(cmd.Context(), stoppedPair(a.dir, "its server is shutting down"))
 }
 
 // notHere refuses a verb at a machine that takes no changes.

@@ -25,33 +25,31 @@ type ranElsewhere struct{ code int }
 
 func (*ranElsewhere) Error() string { return "the command ran in the program that has the store open" }
 
-// elsewhere runs the verb in the program that has the store open. If that runs no commands, or is ending, it returns locked, and nothing has happened.
-func (a *app) elsewhere(ctx context.Context, locked error) error {
-	r := a.newRelay(ctx)
+func (d atDirectory) forward(ctx context.Context, unserved error) error {
+	r := d.newRelay(ctx)
 	code, err := aofhttp.RunLocal(ctx, r.command())
 	var refused *aofhttp.Problem
 	switch {
 	case ctx.Err() != nil || errors.Is(err, fs.ErrPermission):
 	case comesBack(err), errors.As(err, &refused) && refused.Kind == "no-route":
-		return locked
+		return unserved
 	}
 	return r.end(code, err)
 }
 
-// atServer runs the verb where --server says.
-func (a *app) atServer(ctx context.Context) error {
-	r := a.newRelay(ctx)
-	return a.patiently(ctx, func() error {
-		if err := findLeader(ctx, a); err != nil {
+func (s atServer) forward(ctx context.Context, _ error) error {
+	r := s.newRelay(ctx)
+	return s.patiently(ctx, func() error {
+		if err := findLeader(ctx, s.app); err != nil {
 			return err
 		}
-		switch code, err := aofhttp.RunAt(ctx, a.server, a.secret, r.command()); {
+		switch code, err := aofhttp.RunAt(ctx, s.server, s.secret, r.command()); {
 		case err == nil || ctx.Err() != nil || errors.As(err, new(*aofhttp.LostError)) || errors.As(err, new(*outputFailure)):
 			return r.end(code, err)
 		case comesBack(err):
-			return awayError{a.explainServer(err)}
+			return awayError{s.explainServer(err)}
 		default:
-			return a.explainServer(err)
+			return s.explainServer(err)
 		}
 	})
 }
@@ -72,7 +70,7 @@ func (a *app) askProgram(ctx context.Context) (asked bool, err error) {
 	if a.open != nil || a.server != nil {
 		return false, nil
 	}
-	err = a.elsewhere(ctx, aof.ErrLocked)
+	err = a.at.forward(ctx, aof.ErrLocked)
 	asked = errors.As(err, new(*ranElsewhere)) || errors.As(err, new(*failure)) || readerLeft(err)
 	return asked, err
 }
@@ -92,7 +90,7 @@ func (a *app) newRelay(ctx context.Context) *relay {
 func (r *relay) command() *aofhttp.Command {
 	args := withoutFlags(r.args, "--lock-wait") // the waiting is done here
 	return &aofhttp.Command{
-		Args: slices.Insert(args, endOfFlags(args), r.dates...), Dir: r.where(), Zone: zoneName(), Out: writerFunc(r.print), Err: writerFunc(r.tell),
+		Args: slices.Insert(args, endOfFlags(args), r.dates...), Dir: r.at.where(), Zone: zoneName(), Out: writerFunc(r.print), Err: writerFunc(r.tell),
 		News:    func(text string) { r.news = text; r.progress.show("%s", text) },
 		Current: r.pair.servers != "" && !r.writes,
 	}
@@ -243,20 +241,20 @@ func (a *app) limitsNamed() (s settings.Values, named bool) {
 	return s, named
 }
 
-// withOpen runs use on the store that this program serves. It stays open.
-func (a *app) withOpen(use func(*aof.Store) error) error {
-	if a.newBucket {
+// useStore leaves the store open.
+func (p atProgram) useStore(_ context.Context, _ bool, use func(*aof.Store) error, _ onLocked) error {
+	if p.newBucket {
 		return usagef("configure the new bucket and restart the program. Then run `aof upload --adopt`, "+
 			"even if the bucket is empty", "a running program cannot change its bucket")
 	}
-	if t := a.open.Turn(); a.writes && wire.RoleOf(&t) != wire.RoleLeads {
+	if t := p.open.Turn(); p.writes && wire.RoleOf(&t) != wire.RoleLeads {
 		return notHere(t)
 	}
-	a.noteUnused()
-	if a.told != nil {
-		defer a.open.OnEvent(a.told)()
+	p.noteUnused()
+	if p.told != nil {
+		defer p.open.OnEvent(p.told)()
 	}
-	return use(a.open)
+	return use(p.open)
 }
 
 // noteUnused tells once of the settings on the command line, which have no effect on a store that is open.

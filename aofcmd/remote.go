@@ -32,13 +32,14 @@ func (a *app) connect(ctx context.Context, name string, waits bool) (_ *remote, 
 	s := &remote{app: a, outage: outage{app: a}}
 	// A command that writes goes to the leader, and must go on while only the lease holds.
 	address, o := "unix://"+a.dir, &aofclient.Options{FirstWait: -1, MostWait: -1, StaleReads: a.writes}
+	s.outage.waits = waits && a.pair.role != ""
 	if a.server != nil {
 		if err := a.readSecret(); err != nil { // the file may have another one by now
 			return nil, err
 		}
-		address, o.Token, o.Logger = a.where(), a.secret, slog.New(&s.outage)
+		address, o.Token, o.Logger, s.outage.waits = a.at.where(), a.secret, slog.New(&s.outage), waits
 	}
-	if s.outage.waits = waits && (a.server != nil || a.pair.role != ""); s.outage.waits {
+	if s.outage.waits {
 		o.MostWait, o.Logger = 0, slog.New(&s.outage)
 	}
 	if s.client, err = aofclient.New(address, o); err != nil { // the address has been checked
@@ -66,26 +67,36 @@ func (s *remote) allows(right aofhttp.Right) bool {
 // open, for as long as --lock-wait says. beside reports that it did.
 func (a *app) withStoreOr(ctx context.Context, create bool, use func(*aof.Store) error, reach func() error) (beside bool, err error) {
 	var reached error
-	switch {
-	case a.open != nil:
-		return false, a.withOpen(use)
-	case a.server != nil:
-		reached = a.patiently(ctx, reach)
-	default:
-		err = a.withOwn(ctx, create, use, func(locked error) error {
-			if reached = reach(); errors.Is(reached, errAway) { // it is starting or ending, or has no socket
-				return locked
-			}
-			return errBeside
-		})
-		if !errors.Is(err, errBeside) {
-			return false, err
+	err = a.at.useStore(ctx, create, use, func(locked error) error {
+		if locked == nil {
+			reached = a.patiently(ctx, reach)
+		} else if reached = reach(); errors.Is(reached, errAway) { // it is starting or ending, or has no socket
+			return locked
 		}
+		return errBeside
+	})
+	if !errors.Is(err, errBeside) {
+		return false, err
 	}
 	if reached == nil {
 		a.noteUnused()
 	}
 	return reached == nil, reached
+}
+
+// nearOrServed runs near on the store if this process can have it, and otherwise far on a connection to the
+// program that serves it. See connect for waits.
+func nearOrServed(ctx context.Context, a *app, waits bool, near func(*aof.Store) error, far func(*remote) error) error {
+	var s *remote
+	beside, err := a.withStoreOr(ctx, false, near, func() (err error) {
+		s, err = a.connect(ctx, "", waits)
+		return err
+	})
+	if !beside {
+		return err
+	}
+	defer s.close()
+	return far(s)
 }
 
 // errBeside ends the opening of a store where the program that has it open answers.
@@ -170,9 +181,9 @@ func (s *remote) end(ctx context.Context) (at aof.Position, err error) {
 // noStream is the error for a stream that the server does not know.
 func (s *remote) noStream(name string) error {
 	if s.terms.Incomplete {
-		return hiddenStream(s.where(), name)
+		return hiddenStream(s.at.where(), name)
 	}
-	return noStream(s.where(), name)
+	return noStream(s.at.where(), name)
 }
 
 // isTooLarge reports whether the store or a proxy in front of it has refused records for their size.
@@ -241,7 +252,7 @@ func (o *outage) Handle(_ context.Context, r slog.Record) error {
 	}
 	r.Attrs(func(at slog.Attr) bool {
 		if at.Key == "error" {
-			o.app.note("waiting for %s to respond again: %s", o.app.who(), plain(errors.New(at.Value.String())))
+			o.app.note("waiting for %s to respond again: %s", o.app.at.who(), plain(errors.New(at.Value.String())))
 		}
 		return true
 	})

@@ -325,7 +325,7 @@ func (p *proxied) follows(grants, text string) (*cli, *stepped) {
 	log := filepath.Join(p.t.TempDir(), "web.log")
 	c.must(os.WriteFile(log, []byte(text), 0o600))
 	s := c.ofLog(log)
-	s.app.server = p.url
+	s.app.server, s.app.at = p.url, atServer{atDirectory{s.app}}
 	return c, s
 }
 

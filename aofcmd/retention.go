@@ -180,12 +180,12 @@ func (a *app) retention(ctx context.Context, args []string, f *retentionFlags) e
 		if len(args) == 2 {
 			name = args[1]
 		}
-		return a.withLimits(ctx, func(v *aof.View) error {
+		return a.at.useView(ctx, ofLimits, func(v *aof.View) error {
 			a.noteLimits(v)
 			return a.showRetention(v, name)
 		})
 	case f.dry && action == "set":
-		return a.withLimits(ctx, func(v *aof.View) error { return a.wouldSetRetention(v, args[1], f) })
+		return a.at.useView(ctx, ofLimits, func(v *aof.View) error { return a.wouldSetRetention(v, args[1], f) })
 	case !a.writes:
 		return a.planRetention(ctx)
 	case action == "run":
@@ -195,24 +195,8 @@ func (a *app) retention(ctx context.Context, args []string, f *retentionFlags) e
 	return a.withStore(ctx, false, func(s *aof.Store) error { return a.setRetention(ctx, s, args[1], f) })
 }
 
-// withLimits is withView with the limits of the settings.
-func (a *app) withLimits(ctx context.Context, use func(*aof.View) error) error {
-	if a.bucket != "" {
-		return viewBucket(ctx, a, use)
-	}
-	e, err := a.settle(ctx, false)
-	if err != nil {
-		return err
-	}
-	return a.viewWith(ctx, a.limitOptions(e), use)
-}
-
 // limitOptions are those on which it depends what is beyond limits, and what room there is.
-func (a *app) limitOptions(e *settings.Effective) *aof.Options {
-	given := e.Given
-	if a.open != nil {
-		given, _ = a.limitsNamed()
-	}
+func limitOptions(given *settings.Values) *aof.Options {
 	o := &aof.Options{
 		Retention: given.Retention, RetentionShare: given.RetentionShare, HotOnly: given.HotOnly, HotFileSize: given.HotFileSize, HotBudget: given.HotBudget,
 	}

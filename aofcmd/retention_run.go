@@ -73,7 +73,7 @@ func (a *app) planRetention(ctx context.Context) error {
 			return show(plan)
 		}
 	}
-	return a.withLimits(ctx, func(v *aof.View) error {
+	return a.at.useView(ctx, ofLimits, func(v *aof.View) error {
 		a.noteLimits(v)
 		return show(v.PlanRetention())
 	})
@@ -82,14 +82,11 @@ func (a *app) planRetention(ctx context.Context) error {
 // expire trims what is beyond limits. In a program that has the store open these are its own, unless the command line names others: then
 // what goes is what planRetention says.
 func (a *app) expire(ctx context.Context, s *aof.Store, confirmed bool) (done aof.RetentionPlan, err error) {
-	named := false
-	if a.open != nil {
-		_, named = a.limitsNamed()
-	}
-	if !named {
+	given, named := a.limitsNamed()
+	if !named || a.open == nil {
 		return s.RunRetention(ctx, aof.RetentionRun{Confirmed: confirmed})
 	}
-	o := a.limitOptions(a.settings)
+	o := limitOptions(&given)
 	if confirmed {
 		o.RetentionShare = 1
 	}

@@ -45,7 +45,7 @@ func TestTheTableOfRights(t *testing.T) {
 	}
 	for _, row := range commands() {
 		verb := row.name
-		if row.runs&onLeader == 0 || verb == "commit" { // commit never runs as a command, and has the rights of its route
+		if row.runs&onLeader == 0 || verb == "commit" { // commit has the rights of its route
 			continue
 		}
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(verbs)), func(line string) bool { return strings.Fields(line)[0] == verb }) {

@@ -79,7 +79,7 @@ func (a *app) allSegments(ctx context.Context, v *aof.View) error {
 	if a.bucket != "" {
 		return a.report(report, report.text)
 	}
-	if err := report.addDisk(ctx, a.localDir()); err != nil {
+	if err := report.addDisk(ctx, a.at.localDir()); err != nil {
 		return err
 	}
 	return a.report(report, report.text)

@@ -92,6 +92,7 @@ func (s *sender) choose(names []string) error {
 			quoteName(s.url))
 	}
 	s.far = &app{env: s.app.env, tokenFile: s.app.tokenFile}
+	s.far.at = atServer{atDirectory{s.far}}
 	if err := parseServers(s.far, s.url); err != nil {
 		if f, is := errors.AsType[*failure](err); is {
 			f.do = strings.Replace(f.do, "--server", "aof send", 1)

@@ -67,7 +67,7 @@ func (s *sender) run(ctx context.Context, names []string) error {
 	if err := s.choose(names); err != nil {
 		return err
 	}
-	e, err := s.app.settle(ctx, false)
+	e, err := s.app.settle(false)
 	if err != nil {
 		return err
 	}

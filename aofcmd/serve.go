@@ -76,7 +76,7 @@ func (a *app) serveCommand() *cobra.Command {
 func (a *app) serve(ctx context.Context) error {
 	a.retains = true
 	a.out, a.err = a.aside(a.out), a.aside(a.err)
-	e, err := a.settle(ctx, true)
+	e, err := a.settle(true)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package aofcmd
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -80,26 +79,41 @@ func (a *app) admit(cmd *cobra.Command, args []string) error {
 		_, rest, _ := cmd.Root().Find(a.args) // which has found cmd
 		a.args = append([]string{c.former}, rest...)
 	}
-	if cmd.Flags().Changed("bucket") {
-		return admitBucket(a, c, cmd)
-	}
-	if a.open == nil {
-		if err := a.chooseServer(cmd); err != nil {
+	switch bucket := cmd.Flags().Changed("bucket"); {
+	case a.open != nil:
+		if a.at = (atProgram{atDirectory{a}}); bucket { // a server reads no bucket for its callers
+			return usagef("run it without the server", "--bucket cannot be used through a server")
+		}
+		if err := admitSent(a, c, cmd, args, a.caller == nil); err != nil || c.runs&onFollower != 0 || !follows(a) {
 			return err
 		}
-		if a.server == nil {
-			return admitPair(a, c, cmd)
-		}
+		return notHere(a.open.Turn())
+	case bucket:
+		a.at = atBucket{atDirectory{a}}
+		return admitBucket(a, c, cmd)
 	}
-	if a.open == nil && c.runs&asClient != 0 {
+	if err := a.chooseServer(cmd); err != nil {
+		return err
+	}
+	if a.server == nil {
+		a.at = atDirectory{a}
+		return admitPair(a, c, cmd)
+	}
+	if a.at = (atServer{atDirectory{a}}); c.runs&asClient != 0 {
 		return nil
 	}
+	return admitSent(a, c, cmd, args, false)
+}
+
+// admitSent refuses a command that may not run in a server. Both ends call it, but only the server knows the caller's
+// rights. The store's owner needs none, and may name files.
+func admitSent(a *app, c command, cmd *cobra.Command, args []string, owner bool) error {
 	if c.runs&onLeader == 0 {
 		return usagef("run it there, or select a local store with --dir", "%s works only on the machine of the store",
 			cmd.CommandPath())
 	}
-	if a.open != nil && a.caller == nil {
-		return admitPair(a, c, cmd) // the owner
+	if owner {
+		return nil
 	}
 	if in := memory.AccountOf(cmd.Context()); in != nil {
 		cmd.SetContext(memory.WithAccount(cmd.Context(), verbAccount{in}))
@@ -108,13 +122,10 @@ func (a *app) admit(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	right, stream, err := c.needs(args)
-	if err == nil && right != 0 {
-		err = a.may(right, stream)
-	}
-	if err != nil {
+	if err != nil || right == 0 {
 		return err
 	}
-	return admitPair(a, c, cmd)
+	return a.may(right, stream)
 }
 
 // verbAccount is the account of a request, whose refusal ends a verb.
@@ -243,14 +254,6 @@ func isLoopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// localDir is the directory of the store on this machine. What a.dir says is only for messages, where somebody else has typed it.
-func (a *app) localDir() string {
-	if a.open != nil {
-		return a.home
-	}
-	return a.dir
-}
-
 // trustAdvice says what helps against a certificate that was refused.
 func trustAdvice(server *url.URL, err error) string {
 	var invalid x509.CertificateInvalidError
@@ -274,26 +277,10 @@ func trustAdvice(server *url.URL, err error) string {
 	return "if you use a private certificate authority, set SSL_CERT_FILE to its certificate"
 }
 
-// where is what messages call the store.
-func (a *app) where() string {
-	if a.server != nil {
-		return cmp.Or(a.pair.servers, a.server.String())
-	}
-	return a.dir
-}
-
-// who is what messages call the program that has the store open.
-func (a *app) who() string {
-	if a.server != nil {
-		return cmp.Or(a.pair.servers, a.server.String())
-	}
-	return "the program that has " + a.dir + " open"
-}
-
 // explainServer is what a server that could not be asked means for whoever typed the command. Nothing has happened there.
 func (a *app) explainServer(err error) error {
 	f := &failure{
-		code: exitUnavailable, err: err, what: a.who() + " cannot be reached: " + plain(err),
+		code: exitUnavailable, err: err, what: a.at.who() + " cannot be reached: " + plain(err),
 		do: "check that `aof serve` is running there, and that the URL is correct",
 	}
 	var sending *url.Error
@@ -301,36 +288,36 @@ func (a *app) explainServer(err error) error {
 	var unknown *tls.CertificateVerificationError
 	switch {
 	case errors.Is(err, aofhttp.ErrOneWay):
-		f.what = a.who() + ": " + plain(err) + ", probably because a proxy buffers each request"
+		f.what = a.at.who() + ": " + plain(err) + ", probably because a proxy buffers each request"
 		f.do = "nothing was changed. Make the proxy stream in both directions, as docs/server/proxy.md shows for nginx, " +
 			"or connect directly"
 	case errors.As(err, &refused) && refused.Kind == "token":
-		f.what = a.who() + " requires a token"
+		f.what = a.at.who() + " requires a token"
 		if a.secret != "" {
-			f.what = a.who() + ": " + refused.Detail
+			f.what = a.at.who() + ": " + refused.Detail
 		}
 		f.do = "supply a token in " + tokenVariable +
 			" or with --token-file. To get one, run `aof token create` on the store's machine"
 	case errors.As(err, &refused) && refused.Kind == "forbidden":
-		f.what = a.who() + ": " + refused.Detail
+		f.what = a.at.who() + ": " + refused.Detail
 		f.do = "use a token with that permission: run `aof token create` on the store's machine"
 	case errors.As(err, &refused) && refused.Kind == "not-leader":
-		f.what = a.who() + ": " + refused.Detail
+		f.what = a.at.who() + ": " + refused.Detail
 		f.do = "nothing was changed. Name both machines with --server URL,URL. If neither is the leader, " +
 			"`aof status` on each machine shows why"
 	case errors.As(err, &refused):
-		f.what, f.do = a.who()+": "+refused.Detail, "nothing was changed"
+		f.what, f.do = a.at.who()+": "+refused.Detail, "nothing was changed"
 		if refused.Retry {
 			f.do += ", so run the same command again shortly"
 		}
 	case errors.As(err, new(*aofclient.AnswerError)) && !strings.Contains(err.Error(), "HTTPS server"):
 		f.what, f.do = plain(err), "check the URL, and the log of any proxy in front of the server"
 	case errors.As(err, &unknown):
-		f.what, f.do = a.who()+": "+plain(unknown.Err), trustAdvice(a.server, unknown.Err)
+		f.what, f.do = a.at.who()+": "+plain(unknown.Err), trustAdvice(a.server, unknown.Err)
 	case a.server != nil && a.server.Scheme == "http" && strings.Contains(err.Error(), "400 Bad Request") && (strings.Contains(err.Error(), "HTTP/1.0") || strings.Contains(err.Error(), "HTTPS server")): // as package http answers on behalf of a server with a certificate
-		f.what, f.do = a.who()+" cannot be reached: it uses TLS", "use https:// instead of http://"
+		f.what, f.do = a.at.who()+" cannot be reached: it uses TLS", "use https:// instead of http://"
 	case errors.As(err, &sending): // which repeats the URL
-		f.what = a.who() + " cannot be reached: " + plain(sending.Err)
+		f.what = a.at.who() + " cannot be reached: " + plain(sending.Err)
 	}
 	return f
 }

@@ -139,7 +139,9 @@ func TestVerbsLookIntoAStoreWithBudgets(t *testing.T) {
 			t.Errorf("aof %s: exit code %d, %s", line, code, errs.String())
 		}
 	}
-	err = (&app{open: store, home: dir, dir: "there"}).viewWith(t.Context(), &aof.Options{HotFileSize: 1}, nil)
+	a := &app{open: store, home: dir, dir: "there"}
+	a.at = atProgram{atDirectory{a}}
+	err = a.viewWith(t.Context(), &aof.Options{HotFileSize: 1}, nil)
 	if f := classify(err); f.code != exitUsage || !strings.Contains(f.what, "hot_file_size 1 is outside") {
 		t.Errorf("wrong settings: %+v", f)
 	}
@@ -417,7 +419,9 @@ func TestWhyAServerRunsNoVerb(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := classify((&app{server: server}).explainServer(aofhttp.ErrOneWay))
+	a := &app{server: server}
+	a.at = atServer{atDirectory{a}}
+	f := classify(a.explainServer(aofhttp.ErrOneWay))
 	if f.code != exitUnavailable || !strings.Contains(f.what, "proxy") || !strings.Contains(f.do, "nothing was changed") {
 		t.Errorf("a proxy that waits for the end: %+v", f)
 	}

@@ -38,7 +38,7 @@ func status(ctx context.Context, a *app) error {
 	case errors.Is(err, errNotServed) && a.json:
 		return cmp.Or(a.withView(ctx, func(*aof.View) error { return nil }), err)
 	case errors.Is(err, errNotServed):
-		return cmp.Or(a.withLimits(ctx, func(v *aof.View) error { return a.infoStore(ctx, v) }), err)
+		return cmp.Or(a.at.useView(ctx, ofLimits, func(v *aof.View) error { return a.infoStore(ctx, v) }), err)
 	case err != nil:
 		return err
 	}

@@ -41,10 +41,8 @@ func take(ctx context.Context, a *app) error {
 	switch {
 	case a.pair.servers != "":
 		return usagef("give --server only the follower's URL", "only one machine can be promoted")
-	case a.server != nil:
-		return a.atServer(ctx)
 	case a.open == nil:
-		return a.elsewhere(ctx, &failure{
+		return a.at.forward(ctx, &failure{
 			code: exitUnavailable, what: "no server is running in " + a.dir,
 			do: "start `aof serve` there with the bucket and the lease of the pair" + runAgain,
 		})

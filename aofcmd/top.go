@@ -191,7 +191,7 @@ func (a *app) explainTop(ctx context.Context, err error) error {
 		return a.explainServer(err)
 	case os.IsTimeout(err):
 		const do = "check whether it is stopped, or waiting for its disk"
-		return &failure{code: exitUnavailable, err: err, what: a.who() + " does not respond", do: do}
+		return &failure{code: exitUnavailable, err: err, what: a.at.who() + " does not respond", do: do}
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED):
 		return &failure{
 			code: exitUnavailable, err: errNotServed, what: "no program is serving the store in " + a.dir,

@@ -114,7 +114,7 @@ func (a *app) upload(ctx context.Context, name string) error {
 		}
 		report = arrived(before, s.Packs())
 		report.Stream, report.Last = name, last
-		report.beside = serve.IsBeside(s.Options().Cold.Address(), a.localDir())
+		report.beside = serve.IsBeside(s.Options().Cold.Address(), a.at.localDir())
 		if err == nil {
 			report.Left, report.why = gone.wait(ctx, s,
 				func(left int) { p.show("upload: complete; %s to be deleted", plural(left, "object")) })

@@ -53,16 +53,17 @@ With --objects, has is -1 for a missing object, and want is -1 for a damaged one
 				}
 			}
 			a.checks = true
+			ctx := cmd.Context()
 			if objects && (len(args) > 0 || cmd.Flags().Changed("tier")) {
 				return usagef("omit them", "--objects checks the whole bucket, so it cannot be used with STREAM or --tier")
 			}
 			if objects {
-				return a.verifyObjects(cmd.Context())
+				return a.verifyObjects(ctx)
 			}
 			if tier.value == "local" {
-				return a.withView(cmd.Context(), func(v *aof.View) error { return a.verify(cmd.Context(), v, false, args) })
+				return a.withView(ctx, func(v *aof.View) error { return a.verify(ctx, v, false, args) })
 			}
-			return a.withRecords(cmd.Context(), func(v *aof.View) error { return a.verify(cmd.Context(), v, true, args) })
+			return a.at.useView(ctx, ofRecords, func(v *aof.View) error { return a.verify(ctx, v, true, args) })
 		},
 	}
 	cmd.Flags().Var(&tier, "tier", "what to read: only the disk, or the bucket as well")

@@ -54,7 +54,9 @@ func (a *app) tell(ctx context.Context, news map[string]any) {
 	if err != nil {
 		return
 	}
-	to := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return conns.DialSocket(ctx, a.localDir()) }}
+	to := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return conns.DialSocket(ctx, a.at.localDir())
+	}}
 	defer to.CloseIdleConnections()
 	if answer, err := to.RoundTrip(r); err == nil {
 		_ = answer.Body.Close()

@@ -50,7 +50,7 @@ func (a *app) verifyObjects(ctx context.Context) error {
 }
 
 func (a *app) listObjects(ctx context.Context) (report objectsReport, err error) {
-	err = a.withRecords(ctx, func(v *aof.View) error {
+	err = a.at.useView(ctx, ofRecords, func(v *aof.View) error {
 		if a.settings.Given.Bucket == "" {
 			return noBucket("no bucket can be listed")
 		}
