@@ -102,7 +102,7 @@ type catOptions struct {
 	cursor          bool
 	follow          bool
 	readOnly        bool
-	locks           bool // --read-only=false, or --in-bucket
+	locks           bool // no snapshot may replace the open store
 	local           bool
 	inBucket        bool
 	keepGoing       bool
@@ -144,11 +144,13 @@ func (a *app) catCommand() *cobra.Command {
 					return err
 				}
 			}
-			o.inBucket = o.inBucket && a.bucket == "" // a bucket has no other records
-			o.locks = cmd.Flags().Changed("read-only") && !o.readOnly || o.inBucket
-			o.readOnly = o.readOnly || a.bucket != ""
-			if a.pair.role != "" { // the directory of a pair may stop being the log at any time
+			switch {
+			case a.bucket != "": // it has only uploaded records, and no lock
+				o.inBucket, o.readOnly = false, true
+			case a.open != nil, a.server != nil, a.pair.role != "": // a pair's directory may be outdated at any time
 				o.readOnly, o.locks = false, true
+			default:
+				o.locks = cmd.Flags().Changed("read-only") && !o.readOnly || o.inBucket
 			}
 			return a.cat(cmd.Context(), args, o)
 		},
@@ -289,47 +291,18 @@ func (a *app) catOne(ctx context.Context, name string, o catOptions) error {
 	if err := a.may(aofhttp.Read, name); err != nil {
 		return err
 	}
-	if o.follow && !o.locks && a.open == nil && a.server == nil {
+	if o.follow && !o.locks {
 		return a.followBeside(ctx, name, o)
 	}
-	if o.readOnly && a.open == nil && a.server == nil {
-		return a.catSnapshot(ctx, name, o)
-	}
-	err := readingFor(ctx, a, &o, o.local, func(s *aof.Store) error {
-		if err := o.checkInBucket(s, a.open == nil); err != nil {
-			return err
-		}
-		stream, err := s.Stream(ctx, name)
-		if err != nil {
-			return streamError(a.dir, name, s.Recovery(), err)
-		}
-		return a.catFrom(ctx, source{name, stream.Bounds(), lostThread(s.Recovery()), readerOf(stream.Reader)}, o)
-	}, func(s *remote) error { return s.cat(ctx, name, o) })
-	if errors.Is(err, aof.ErrLocked) && !o.locks && a.open == nil && a.server == nil { // nothing was printed
-		return a.catSnapshot(ctx, name, o)
-	}
-	return err
+	return withShelf(ctx, a, &o, o.local, func(from shelf) error { return a.catStream(ctx, from, name, o) })
 }
 
-// catSnapshot prints a stream as it is now, without the store's lock: also while somebody else reads it.
-func (a *app) catSnapshot(ctx context.Context, name string, o catOptions) error {
-	return a.at.useView(ctx, ofRecords, func(v *aof.View) error {
-		s, err := viewedSource(a.dir, v, name)
-		if err != nil {
-			return err
-		}
-		return a.catFrom(ctx, s, o)
-	})
-}
-
-// viewedSource is a stream of a view.
-func viewedSource(dir string, v *aof.View, name string) (source, error) {
-	info, err := v.Stream(name)
+func (a *app) catStream(ctx context.Context, from shelf, name string, o catOptions) error {
+	s, err := from.stream(ctx, name)
 	if err != nil {
-		return source{}, streamError(dir, name, v.Recovery(), err)
+		return err
 	}
-	reader := readerOf(func(r aof.ReaderOptions) (*aof.Reader, error) { return v.Reader(name, r) })
-	return source{name, info.Bounds, lostThread(v.Recovery()), reader}, nil
+	return a.catFrom(ctx, s, o)
 }
 
 // catFrom prints the asked range of a stream.

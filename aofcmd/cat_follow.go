@@ -28,10 +28,10 @@ const (
 // look finds, then what the next one finds behind that. Nobody tells of new records across
 // processes, so it looks again when a file of the journal has been written to.
 func (a *app) followBeside(ctx context.Context, name string, o catOptions) error {
-	f := follower{app: a, name: name, options: o, printer: a.printer(&o)}
+	f := follower{name: name, options: o, printer: a.printer(&o)}
 	f.options.follow = false // each look ends where what it finds does
-	err := followViews(ctx, a, func(v *aof.View) (bool, error) {
-		err := f.look(ctx, v)
+	err := followShelves(ctx, a, &o, func(from shelf) (bool, error) {
+		err := f.look(ctx, from)
 		return err == nil && f.complete(), err
 	})
 	if !f.begun { // there was nothing to print
@@ -40,13 +40,14 @@ func (a *app) followBeside(ctx context.Context, name string, o catOptions) error
 	return catEnded(a.note, f.source, &f.options, f.printer, err)
 }
 
-// followViews calls look with one view of the store after another, until all is printed.
-func followViews(ctx context.Context, a *app, look func(*aof.View) (complete bool, err error)) error {
-	if a.bucket != "" {
-		return followBucket(ctx, a, look)
-	}
-	if a.server != nil {
-		return a.at.forward(ctx, nil)
+// followShelves calls look each time the store may have changed, until all is printed. It is not for --server.
+func followShelves(ctx context.Context, a *app, o *catOptions, look func(shelf) (complete bool, err error)) error {
+	ofView := func(v *aof.View) (bool, error) { return look(viewShelf(a.dir, v, o)) }
+	switch {
+	case a.bucket != "":
+		return followBucket(ctx, a, ofView)
+	case a.open != nil:
+		return lookAgain(ctx, a.home, func() (bool, error) { return look(storeShelf(a.dir, a.open, o, false)) })
 	}
 	e, err := a.settle(false)
 	if err != nil {
@@ -54,7 +55,7 @@ func followViews(ctx context.Context, a *app, look func(*aof.View) (complete boo
 	}
 	return withBucket(ctx, e.Given.Bucket, func(bucket object.Store) error {
 		return lookAgain(ctx, a.dir, func() (complete bool, err error) {
-			err = a.view(ctx, bucket, func(v *aof.View) (err error) { complete, err = look(v); return err })
+			err = a.view(ctx, bucket, func(v *aof.View) (err error) { complete, err = ofView(v); return err })
 			return complete, err
 		})
 	})
@@ -79,7 +80,6 @@ func lookAgain(ctx context.Context, dir string, look func() (complete bool, err 
 
 // follower prints a stream in more than one look.
 type follower struct {
-	app     *app
 	name    string
 	options catOptions
 	printer *printer
@@ -88,8 +88,8 @@ type follower struct {
 }
 
 // look prints what there is behind what was printed.
-func (f *follower) look(ctx context.Context, v *aof.View) error {
-	s, err := viewedSource(f.app.dir, v, f.name)
+func (f *follower) look(ctx context.Context, from shelf) error {
+	s, err := from.stream(ctx, f.name)
 	if err != nil {
 		return err
 	}

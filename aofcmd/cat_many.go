@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"iter"
 	"slices"
 	"strings"
 
@@ -30,44 +29,6 @@ func (o *catOptions) checkMany() error {
 	return nil
 }
 
-// shelf is the streams of a store or of a view, here or elsewhere.
-type shelf struct {
-	// choose returns which streams are asked for.
-	choose func() (aof.StoreReaderOptions, error)
-	reader func(context.Context, aof.StoreReaderOptions) (storeReader, error)
-	end    func(context.Context) (aof.Position, error)
-	// one reads a stream from a seq on, or from its oldest record, up to its newest.
-	one    func(ctx context.Context, name string, from aof.Seq) (recordReader, error)
-	hidden bool // damage may hide records
-	lasts  bool // its readers wait for new records
-}
-
-// nearStreams is an *aof.Store or an *aof.View.
-type nearStreams interface {
-	Streams() iter.Seq2[string, aof.StreamInfo]
-	Recovery() aof.Recovery
-	End() aof.Position
-}
-
-func (c *manyCat) shelfOf(s nearStreams, open func(context.Context, aof.StoreReaderOptions) (*aof.StoreReader, error)) shelf {
-	return shelf{
-		choose: func() (aof.StoreReaderOptions, error) {
-			only, err := c.chosen(s)
-			return aof.StoreReaderOptions{Only: only}, err
-		},
-		reader: func(ctx context.Context, o aof.StoreReaderOptions) (storeReader, error) { return open(ctx, o) },
-		end:    func(context.Context) (aof.Position, error) { return s.End(), nil },
-		one: func(ctx context.Context, name string, from aof.Seq) (recordReader, error) {
-			r, err := open(ctx, aof.StoreReaderOptions{
-				Names: []string{name}, Only: func(n string) bool { return n == name }, ToNewest: true,
-				FromSeq: func(string, aof.Cursor) aof.Seq { return from }, LocalOnly: c.options.local,
-			})
-			return &merged{storeReader: r}, err
-		},
-		hidden: lostThread(s.Recovery()),
-	}
-}
-
 // manyCat prints several streams, in one look or more.
 type manyCat struct {
 	*app
@@ -82,53 +43,28 @@ type manyCat struct {
 func (a *app) catMany(ctx context.Context, names []string, o catOptions) error {
 	c := &manyCat{app: a, names: names, options: o, printer: a.printer(&o)}
 	c.printer.position = o.after.position
-	look := func(ctx context.Context) error {
-		return a.at.useView(ctx, ofRecords, func(v *aof.View) error { return c.look(ctx, c.shelfOf(v, v.StoreReader)) })
+	look := func(from shelf) error { return c.look(ctx, from) }
+	if !o.follow || o.inBucket || a.server != nil || a.pair.role != "" || follows(a) {
+		return c.ended(withShelf(ctx, a, &o, o.local || o.keepGoing, look))
 	}
-	carried := o.local || o.keepGoing
-	if o.follow && !o.inBucket && (a.server == nil || carried) && a.pair.role == "" && !follows(a) {
-		return c.ended(c.follow(ctx))
-	}
-	if o.readOnly && a.open == nil && a.server == nil {
-		return c.ended(look(ctx))
-	}
-	err := readingFor(ctx, a, &o, carried, func(s *aof.Store) error {
-		if err := o.checkInBucket(s, a.open == nil); err != nil {
-			return err
+	return c.ended(followShelves(ctx, a, &o, func(from shelf) (complete bool, err error) {
+		if err = look(from); err == nil && !c.printer.complete() {
+			err = outputError(c.printer.w.Flush())
 		}
-		from := c.shelfOf(s, s.Reader)
-		from.lasts = o.follow
-		return c.look(ctx, from)
-	}, func(s *remote) error { return c.lookAway(ctx, s) })
-	if errors.Is(err, aof.ErrLocked) && !o.locks && a.open == nil && a.server == nil { // nothing was printed
-		err = look(ctx)
-	}
-	return c.ended(err)
-}
-
-// follow looks again and again.
-func (c *manyCat) follow(ctx context.Context) error {
-	look := func(from shelf) (complete bool, err error) {
-		p := c.printer
-		if err = c.look(ctx, from); err == nil && !p.complete() {
-			err = outputError(p.w.Flush())
-		}
-		return p.complete(), err
-	}
-	if c.open != nil {
-		return lookAgain(ctx, c.at.localDir(), func() (bool, error) { return look(c.shelfOf(c.open, c.open.Reader)) })
-	}
-	return followViews(ctx, c.app, func(v *aof.View) (bool, error) { return look(c.shelfOf(v, v.StoreReader)) })
+		return c.printer.complete(), err
+	}))
 }
 
 // look prints what the chosen streams hold, and was not printed before.
 func (c *manyCat) look(ctx context.Context, from shelf) error {
-	c.from = from
 	p, o := c.printer, &c.options
-	chosen, err := from.choose()
-	if err != nil {
+	chosen, err := from.choose(ctx, c)
+	if errors.Is(err, errOneStream) {
+		return c.catStream(ctx, from, c.names[0], *o)
+	} else if err != nil {
 		return err
 	}
+	c.from = from
 	chosen.ToNewest, chosen.LocalOnly = !from.lasts, o.local
 	ask := chosen
 	ask.InBucket = o.inBucket

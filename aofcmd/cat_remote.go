@@ -13,62 +13,33 @@ import (
 	"github.com/aof2/aof/aofhttp"
 )
 
-// reading runs near on the store if this process can have it, and otherwise far on the program that serves it. With carried, that program runs the
-// whole verb: the routes have no way to leave out what is not local, or to name what they pass over among several streams.
-//
-// With follows, a reader goes on behind the record that it returned last when the connection breaks, or the server is started again.
-func (a *app) reading(ctx context.Context, carried, follows bool, near func(*aof.Store) error, far func(*remote) error) error {
-	if carried {
-		return a.withStore(ctx, false, near)
-	}
-	return nearOrServed(ctx, a, follows, near, far)
-}
+// errOneStream is how the shelf of a server says that the names mean one stream, which has a route of its own.
+var errOneStream = errors.New("only one stream is meant")
 
-// readingFor is app.reading for the flags of a cat. A search runs in the server if that runs verbs, so that only the
-// hits travel. With -f it does not, because only a reader here goes on after a broken connection.
-func readingFor(
-	ctx context.Context, a *app, o *catOptions, carried bool, near func(*aof.Store) error, far func(*remote) error,
-) error {
-	if o.find.on() && !o.follow && !carried && a.pair.role == "" {
-		err := a.withStore(ctx, false, near)
-		var refused *aofhttp.Problem
-		if !errors.Is(err, aofhttp.ErrOneWay) && (!errors.As(err, &refused) || refused.Kind != "no-route") {
-			return err
-		}
-	}
-	return a.reading(ctx, carried, o.follow, near, far)
-}
-
-// cat prints one stream.
-func (s *remote) cat(ctx context.Context, name string, o catOptions) error {
-	bounds, err := s.boundsOf(ctx, name)
-	if err != nil {
-		return err
-	}
-	return s.catFrom(ctx, source{name, bounds, s.terms.Incomplete, func(r aof.ReaderOptions) (recordReader, error) {
-		if !o.follow && r.To < max(r.From, r.FromCursor.Seq+1) { // no record is asked for, and a reader without an end would follow
-			r.To, r.ToNewest = 0, true
-		}
-		r.Types = o.typesAway()
-		return s.reader(ctx, name, r)
-	}}, o)
-}
-
-// lookAway prints several streams of a store that is served.
-func (c *manyCat) lookAway(ctx context.Context, s *remote) error {
-	alone, err := c.aloneAway(ctx, s)
-	if err != nil {
-		return err
-	}
-	if alone && !c.options.after.set {
-		return s.cat(ctx, c.names[0], c.options)
-	}
-	chosen := aof.StoreReaderOptions{Names: c.names, Types: c.options.typesAway()}
-	if c.printer.named = !alone; alone {
-		chosen.Only = func(name string) bool { return name == c.names[0] }
-	}
-	return c.look(ctx, shelf{
-		choose: func() (aof.StoreReaderOptions, error) { return chosen, nil },
+// shelf returns the streams of a store that is served.
+func (s *remote) shelf(o *catOptions) shelf {
+	return shelf{
+		stream: func(ctx context.Context, name string) (source, error) {
+			bounds, err := s.boundsOf(ctx, name)
+			return source{name, bounds, s.terms.Incomplete, func(r aof.ReaderOptions) (recordReader, error) {
+				if !o.follow && r.To < max(r.From, r.FromCursor.Seq+1) { // without an end, it would follow an empty range
+					r.To, r.ToNewest = 0, true
+				}
+				r.Types = o.typesAway()
+				return s.reader(ctx, name, r)
+			}}, err
+		},
+		choose: func(ctx context.Context, c *manyCat) (aof.StoreReaderOptions, error) {
+			chosen := aof.StoreReaderOptions{Names: c.names, Types: o.typesAway()}
+			alone, err := c.aloneAway(ctx, s)
+			if err != nil || alone && !o.after.set {
+				return chosen, cmp.Or(err, errOneStream)
+			}
+			if c.printer.named = !alone; alone {
+				chosen.Only = func(name string) bool { return name == c.names[0] }
+			}
+			return chosen, nil
+		},
 		reader: func(ctx context.Context, o aof.StoreReaderOptions) (storeReader, error) {
 			return s.readAll(ctx, o), nil
 		},
@@ -79,8 +50,8 @@ func (c *manyCat) lookAway(ctx context.Context, s *remote) error {
 			}
 			return s.reader(ctx, name, aof.ReaderOptions{From: max(from, bounds.First), ToNewest: true})
 		},
-		end: s.end, hidden: s.terms.Incomplete, lasts: c.options.follow,
-	})
+		end: s.end, hidden: s.terms.Incomplete, lasts: o.follow,
+	}
 }
 
 // aloneAway reports whether only one stream is meant, and refuses a name that means none, as chosen does.
