@@ -57,7 +57,8 @@ To enable it permanently, add that line to the shell's startup file. bash needs 
 bash-completion package, and zsh must run compinit first.`,
 		Example: `  source <(aof completion bash)
   aof completion fish > ~/.config/fish/completions/aof.fish`,
-		Args: arguments(1, 1, names),
+		Args:              arguments(1, 1, names),
+		ValidArgsFunction: cobra.FixedCompletions(shellNames(), cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, s := range shells {
 				if s.name == args[0] {
@@ -80,14 +81,7 @@ func (a *app) completeAll(root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		word, rest, _ := strings.Cut(strings.TrimPrefix(cmd.Use, cmd.Name()+" "), " ")
 		switch {
-		case cmd.Name() == "completion":
-			cmd.ValidArgsFunction = cobra.FixedCompletions(shellNames(), cobra.ShellCompDirectiveNoFileComp)
-		case cmd.Name() == "journal":
-			cmd.ValidArgsFunction = cobra.FixedCompletions(journalWords, cobra.ShellCompDirectiveNoFileComp)
-		case cmd.Name() == "send":
-			cmd.ValidArgsFunction = completeSend(a)
-		case cmd.Name() == "retention":
-			cmd.ValidArgsFunction = a.completeRetention
+		case cmd.ValidArgsFunction != nil: // its constructor has set one
 		case strings.HasPrefix(strings.TrimPrefix(word, "["), "STREAM"):
 			cmd.ValidArgsFunction = a.completeStreams(strings.Contains(word, "..."), rest == "[FILE...]")
 		case cmd.Use == cmd.Name():

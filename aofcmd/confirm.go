@@ -31,9 +31,20 @@ func (a *app) isAsked() bool {
 	return true
 }
 
+// deleteRecords runs plan for --dry-run. Otherwise it asks for confirmation, and runs do on the store.
+func deleteRecords(ctx context.Context, a *app, yes bool, plan func(*aof.View) error, do func(*aof.Store) error) error {
+	if !a.writes {
+		return a.withView(ctx, plan)
+	}
+	if err := a.agree(ctx, yes, plan); err != nil {
+		return err
+	}
+	return a.withStore(ctx, false, do)
+}
+
 // agree shows somebody at a terminal what the verb would delete, which is what its --dry-run says, and asks whether it may. Scripts are not asked.
-func (a *app) agree(ctx context.Context, dryRun func(*aof.View) error) error {
-	if !a.isAsked() {
+func (a *app) agree(ctx context.Context, yes bool, dryRun func(*aof.View) error) error {
+	if yes || !a.isAsked() {
 		return nil
 	}
 	plan, err := rehearse(a, false, func() error { return a.withView(ctx, dryRun) })

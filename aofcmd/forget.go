@@ -94,10 +94,7 @@ func (a *app) forgetCommand() *cobra.Command {
 // agreeToForget asks as agree does, unless yes is the answer. Of what was deleted a moment ago, the plan finds nothing,
 // and nobody is asked.
 func (a *app) agreeToForget(ctx context.Context, yes bool, plan func(*aof.View) error) error {
-	if yes {
-		return nil
-	}
-	err := a.agree(ctx, plan)
+	err := a.agree(ctx, yes, plan)
 	var ran *ranElsewhere
 	if errors.Is(err, aof.ErrNotFound) || errors.As(err, &ran) && ran.code == exitNotFound {
 		return nil

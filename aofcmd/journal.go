@@ -39,11 +39,12 @@ does not read records; use aof verify for that. With --json:
 func (a *app) journalCommand() *cobra.Command {
 	from, to := number{least: 1}, number{least: 1}
 	cmd := &cobra.Command{
-		Use:     "journal dump|check",
-		Short:   "Show or check the store's metadata changes",
-		Long:    journalLong,
-		Example: "  aof journal dump\n  aof journal dump --json --from 100 | jq 'select(.kind == \"sealed\")'\n  aof journal check",
-		Args:    arguments(1, 1, "dump|check"),
+		Use:               "journal dump|check",
+		Short:             "Show or check the store's metadata changes",
+		Long:              journalLong,
+		Example:           "  aof journal dump\n  aof journal dump --json --from 100 | jq 'select(.kind == \"sealed\")'\n  aof journal check",
+		Args:              arguments(1, 1, "dump|check"),
+		ValidArgsFunction: cobra.FixedCompletions(journalWords, cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case from.set && to.set && to.value < from.value:

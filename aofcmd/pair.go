@@ -17,6 +17,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofclient"
 	"github.com/aof2/aof/internal/conns"
+	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/settings"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/wire"
@@ -27,9 +28,6 @@ import (
 // lead, and a verb knows neither lease nor turn.
 
 const (
-	// pairNote is the file with which package aof marks the directory of a machine of a pair.
-	// Its first line is the machine's name.
-	pairNote = "pair.txt"
 	// pairLockWait is the default of --lock-wait with several servers. It outlasts a takeover with a lease of 30 s.
 	pairLockWait = 45 * time.Second
 	// pairLook is how long a verb waits for the role of the server beside it, and for the head of the bucket.
@@ -44,9 +42,9 @@ type pairing struct {
 	open func(context.Context, string, *aof.Options) (*aof.Store, error)
 }
 
-// pairName is the name in the note of a directory, "" if it has none.
+// pairName is notes.PairMachine for a directory that this user may be unable to list, and so to open as an fsys.FS.
 func pairName(dir string) string {
-	text, _ := os.ReadFile(filepath.Join(dir, pairNote)) // a directory that cannot be read is not opened either
+	text, _ := os.ReadFile(filepath.Join(dir, notes.PairName)) // a directory that cannot be read is not opened either
 	name, _, _ := strings.Cut(string(text), "\n")
 	return name
 }
@@ -129,7 +127,7 @@ func opener(ctx context.Context, a *app, bucket object.Store) func(*aof.Options)
 	case lease == settings.NoLease:
 		return func(o *aof.Options) (*aof.Store, error) { return openAlone(ctx, a, name, o) }
 	case name != "":
-		why = "it contains " + pairNote
+		why = "it contains " + notes.PairName
 	case lease > 0 && !a.isBackup(ctx):
 		why = "its settings have a lease"
 	case a.log != nil && !hasJournal(a.dir): // volumeGuard checks the bucket

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aof2/aof/internal/notes"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -145,7 +146,7 @@ func TestNoVerbChangesTheDirectoryOfAMachineThatDoesNotLead(t *testing.T) {
 	alone := []string{"serve", "--listen", "none", "--cold", fileURL(bucket)}
 	one.c.fails(exitUsage, []string{"--lease none"}, alone...)
 	one.c.fails(exitUnavailable, []string{"two was the last leader"}, append(alone, "--lease", "none")...)
-	one.c.must(os.Remove(filepath.Join(one.c.dir, pairNote)))
+	one.c.must(os.Remove(filepath.Join(one.c.dir, notes.PairName)))
 	refused(one.c, "its bucket has a lease, last held by two", "--cold", fileURL(bucket))
 	one.c.must(os.WriteFile(filepath.Join(one.c.dir, "aof.toml"), []byte("[serve]\nlease = \"15s\"\n"), 0o600))
 	refused(one.c, "its settings have a lease")

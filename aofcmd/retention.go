@@ -63,11 +63,12 @@ var retentionActions = []string{"show", "plan", "run", "set"}
 func (a *app) retentionCommand() *cobra.Command {
 	f := &retentionFlags{}
 	cmd := &cobra.Command{
-		Use:     "retention show|plan|run|set [STREAM]",
-		Short:   "Show, set and apply retention limits",
-		Long:    retentionLong,
-		Example: retentionExample,
-		Args:    arguments(1, 2, "show|plan|run|set [STREAM]"),
+		Use:               "retention show|plan|run|set [STREAM]",
+		Short:             "Show, set and apply retention limits",
+		Long:              retentionLong,
+		Example:           retentionExample,
+		Args:              arguments(1, 2, "show|plan|run|set [STREAM]"),
+		ValidArgsFunction: a.completeRetention,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.check(args); err != nil {
 				return err

@@ -13,7 +13,7 @@ import (
 )
 
 func (a *app) rmCommand() *cobra.Command {
-	dry, yes, force := false, false, false
+	yes, force := false, false
 	cmd := &cobra.Command{
 		Use:   "rm STREAM",
 		Short: "Delete a stream with all its records",
@@ -31,18 +31,11 @@ With --json, id is the stream's ID for aof forget, and freed is the disk space f
 				return err
 			}
 			plan := func(v *aof.View) error { return a.wouldRemove(cmd.Context(), v, args[0]) }
-			if dry {
-				return a.withView(cmd.Context(), plan)
-			}
-			if !yes {
-				if err := a.agree(cmd.Context(), plan); err != nil {
-					return err
-				}
-			}
-			return a.withStore(cmd.Context(), false, func(s *aof.Store) error { return a.rm(cmd.Context(), s, args[0]) })
+			rm := func(s *aof.Store) error { return a.rm(cmd.Context(), s, args[0]) }
+			return deleteRecords(cmd.Context(), a, yes, plan, rm)
 		},
 	}
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show how many records would be deleted")
+	cmd.Flags().Bool("dry-run", false, "only show how many records would be deleted")
 	yesFlag(cmd, &yes)
 	forceFlag(cmd, &force)
 	return a.jsonFlag(a.changeFlags(cmd))

@@ -59,6 +59,7 @@ func sendCommand(a *app) *cobra.Command {
 			}
 			return arguments(1, mostSendArguments, "URL [STREAM...]")(cmd, args)
 		},
+		ValidArgsFunction: completeSend(a),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all := wire.Addresses(args[0])
 			for i := range all {

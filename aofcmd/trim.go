@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) trimCommand() *cobra.Command {
-	what, dry, yes, force := trimmed{before: number{least: 1}}, false, false, false
+	what, yes, force := trimmed{before: number{least: 1}}, false, false
 	cmd := &cobra.Command{
 		Use:   "trim STREAM {--before SEQ | --older-than TIME}",
 		Short: "Remove the oldest records of a stream",
@@ -42,22 +42,13 @@ With --json, first is the oldest remaining record (or next), and freed is the di
 					quoteTime(what.olderThan.text))
 			}
 			plan := func(v *aof.View) error { return a.wouldTrim(cmd.Context(), v, args[0], &what) }
-			if dry {
-				return a.withView(cmd.Context(), plan)
-			}
-			if !yes {
-				if err := a.agree(cmd.Context(), plan); err != nil {
-					return err
-				}
-			}
-			return a.withStore(cmd.Context(), false, func(s *aof.Store) error {
-				return a.trim(cmd.Context(), s, args[0], &what)
-			})
+			trim := func(s *aof.Store) error { return a.trim(cmd.Context(), s, args[0], &what) }
+			return deleteRecords(cmd.Context(), a, yes, plan, trim)
 		},
 	}
 	cmd.Flags().Var(&what.before, "before", "the sequence number of the oldest record to keep")
 	cmd.Flags().Var(&what.olderThan, "older-than", "remove records accepted before this time, such as 90d")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show which records would be removed")
+	cmd.Flags().Bool("dry-run", false, "only show which records would be removed")
 	yesFlag(cmd, &yes)
 	forceFlag(cmd, &force)
 	return a.jsonFlag(a.changeFlags(cmd))

@@ -29,10 +29,8 @@ func checkVerb(root *cobra.Command, args []string) error {
 		return usagef("did you mean `aof "+meant+"`?", "unknown command %q", word)
 	}
 	var verbs []string
-	for _, c := range root.Commands() {
-		if !c.Hidden {
-			verbs = append(verbs, c.Name())
-		}
+	for _, c := range visible(root) {
+		verbs = append(verbs, c.Name())
 	}
 	return usagef(human.Suggest("`aof %s`", word, verbs, "`aof --help` lists the commands"), "unknown command %q", word)
 }

@@ -45,7 +45,7 @@ var importTable = map[string]row{
 	"internal/browse":  {code: []string{".", "internal/logline"}, tests: []string{"aoftest"}},
 	"internal/records": {code: []string{"internal/human", "internal/logfile", "internal/wire"}},
 	"aofcmd": {
-		code:  []string{".", "aofclient", "aofhttp", "aofhttp/tokenfile", "internal/logfile", "internal/logline", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/demo", "internal/drill", "internal/follow", "internal/sent", "internal/records", "internal/settings", "internal/serve", "internal/wire", "internal/human", "internal/tier/cold", "object", "object/location", "github.com/pelletier/go-toml/v2", "github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys/", "golang.org/x/term"},
+		code:  []string{".", "aofclient", "aofhttp", "aofhttp/tokenfile", "internal/logfile", "internal/logline", "internal/memory", "internal/notes", "internal/conns", "internal/checkup", "internal/fsys", "internal/demo", "internal/drill", "internal/follow", "internal/sent", "internal/records", "internal/settings", "internal/serve", "internal/wire", "internal/human", "internal/tier/cold", "object", "object/location", "github.com/pelletier/go-toml/v2", "github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys/", "golang.org/x/term"},
 		tests: []string{"internal/kept", "aoftest", "object/objecttest", "test/kit", "internal/catalog", "internal/tier/cold", "github.com/klauspost/compress/zstd"},
 	},
 	"internal/checkup":  {code: []string{".", "internal/budget", "internal/wire", "internal/human", "object"}},
