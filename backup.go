@@ -234,7 +234,7 @@ func (b *besideCopy) once(ctx context.Context, c *backup.Copy) (r *backup.Report
 	if err := now.load(ctx, &b.view.opts); err != nil {
 		return nil, err
 	}
-	l := now.loaded
+	l := now.readState
 	defer func() { err = errors.Join(err, l.journal.CloseView(), l.closeTiers()) }()
 	if now.running {
 		if whole, err := b.isState(l); err != nil || !whole {
@@ -254,7 +254,7 @@ func (b *besideCopy) once(ctx context.Context, c *backup.Copy) (r *backup.Report
 // isState reports whether l is one consistent state of the store. Hot files are recycled only when the two newest
 // snapshots no longer need them. So while the view's snapshot exists, all hot files after it exist too. Bytes that do
 // not verify may have changed while they were read. They count as damage if the next read finds the same problems.
-func (b *besideCopy) isState(l *loaded) (bool, error) {
+func (b *besideCopy) isState(l *readState) (bool, error) {
 	if name := l.report.Snapshot; name != "" {
 		f, err := b.view.fs.Open(name)
 		if errors.Is(err, fs.ErrNotExist) {

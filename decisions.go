@@ -30,7 +30,7 @@ type DecisionField struct {
 // snapshot covers. It returns the changes that fail verification. If fn returns an error, Decisions stops.
 func (v *View) Decisions(ctx context.Context, fn func(Decision) error) ([]Damage, error) {
 	var own error
-	bad, err := v.loaded.journal.Decisions(ctx, func(at journal.DecisionAt) error {
+	bad, err := v.journal.Decisions(ctx, func(at journal.DecisionAt) error {
 		d, err := catalog.Decode(at.Payload)
 		if err != nil {
 			return err
@@ -56,7 +56,7 @@ func (v *View) Decisions(ctx context.Context, fn func(Decision) error) ([]Damage
 // nameOf returns the name of a deleted stream, if the store still knows it. The decision that created the stream may
 // have been removed.
 func (v *View) nameOf(ordinal uint32) (name []DecisionField) {
-	v.loaded.ledger.Read(func(c *catalog.Catalog) {
+	v.ledger.Read(func(c *catalog.Catalog) {
 		if s, known := c.ByOrdinal(ordinal); known && s.Name != "" {
 			name = []DecisionField{{"name", s.Name}}
 		}
@@ -123,7 +123,7 @@ func (v *View) CheckJournal(ctx context.Context) (*JournalReport, error) {
 	if err := v.needsDir("a check of the journal"); err != nil {
 		return nil, err
 	}
-	c, err := snapshot.Check(ctx, v.fs, v.loaded.journal, v.loaded.ledger)
+	c, err := snapshot.Check(ctx, v.fs, v.journal, v.ledger)
 	if err != nil {
 		return nil, translate(err)
 	}

@@ -124,7 +124,7 @@ func newFollower(front *Store) (*follower, error) {
 
 // lifeOf makes a life that follows.
 func (f *follower) lifeOf(v *View) *Store {
-	s, l := newStore(f.front.dir, &f.front.opts, site{fs: v.fs}), v.loaded
+	s, l := newStore(f.front.dir, &f.front.opts, site{fs: v.fs}), v.readState
 	s.follower, s.view, s.events, s.fetches = f, v, v.events, v.fetches
 	s.journal, s.ledger, s.recovery, s.tier, s.cold, s.locator = l.journal, l.ledger, l.report, l.tier, l.cold, l.locator
 	v.bucket.Changed = func(was, now *catalog.Catalog, ordinals []uint32) { f.tellStreams(s, was, now, ordinals) }

@@ -52,7 +52,7 @@ func (v *View) PlanForget(name string, o ForgetOptions) (ForgetPlan, error) {
 	var deleted []uint32
 	var err error
 	before := map[uint32]uint64{}
-	v.loaded.ledger.Read(func(c *catalog.Catalog) {
+	v.ledger.Read(func(c *catalog.Catalog) {
 		if live, deleted, err = findStreams(c, name, o.ID); err != nil {
 			return
 		}
@@ -76,7 +76,7 @@ func (v *View) PlanForget(name string, o ForgetOptions) (ForgetPlan, error) {
 	if err != nil {
 		return ForgetPlan{}, err
 	}
-	if l := v.loaded.journal.Lane(live.Ordinal); live.Ordinal != 0 && l != nil {
+	if l := v.journal.Lane(live.Ordinal); live.Ordinal != 0 && l != nil {
 		if first, durable := l.Bounds(); first <= durable {
 			p.Records = min(max(before[live.Ordinal], first), durable+1) - first
 		}
@@ -85,12 +85,12 @@ func (v *View) PlanForget(name string, o ForgetOptions) (ForgetPlan, error) {
 	if err := v.foresee(&p, before, hot); err != nil {
 		return ForgetPlan{}, err
 	}
-	inKept, err := planKept(v.fs, keptByName(v.loaded.ledger, name, o))
+	inKept, err := planKept(v.fs, keptByName(v.ledger, name, o))
 	if err != nil {
 		return ForgetPlan{}, err
 	}
 	p.Files = slices.Concat(hot, p.Files, inKept)
-	v.loaded.ledger.Read(func(c *catalog.Catalog) { p.givesUp(c, before) })
+	v.ledger.Read(func(c *catalog.Catalog) { p.givesUp(c, before) })
 	if len(p.Files)+len(p.Objects) == 0 && live.Ordinal == 0 && o.ID == 0 {
 		return ForgetPlan{}, noneLeft(name)
 	}
@@ -128,7 +128,7 @@ func (v *View) foresee(p *ForgetPlan, before map[uint32]uint64, hot []string) er
 		others = append(others, stay)
 	}
 	needs := int64(0)
-	v.loaded.ledger.Read(func(c *catalog.Catalog) {
+	v.ledger.Read(func(c *catalog.Catalog) {
 		var again []uint64
 		for pack := range c.Packs() {
 			if slices.Contains(p.Files, warm.Name(pack.Pack)) {
@@ -191,7 +191,7 @@ func (p *ForgetPlan) packs(c *catalog.Catalog, before map[uint32]uint64, home *n
 
 // hotFiles lists the hot files that hold records below their stream's seq in before.
 func (v *View) hotFiles(before map[uint32]uint64, deleted []uint32) (names []string) {
-	j := v.loaded.journal
+	j := v.journal
 	holds := func(ordinal uint32, first uint64) bool { return first < before[ordinal] }
 	holding := j.Holding(holds, func(decision []byte) bool { return holds(catalog.Names(decision), math.MaxUint64-1) })
 	for _, f := range j.DataFiles() {

@@ -126,7 +126,7 @@ func (k *keeping) survey(ctx context.Context) error {
 		}
 		return err
 	}
-	v.loaded, k.old = l, v
+	v.readState, k.old = l, v
 	if !l.report.Fresh && l.store != k.theirs.store {
 		return invalidf("the directory holds store %x, and the bucket is that of store %x; name another directory",
 			l.store, k.theirs.store)

@@ -85,7 +85,7 @@ func (m *machine) depose() *machine {
 func (m *machine) history() winner {
 	v, err := Inspect(m.t.Context(), "there", &Options{FS: m.disk})
 	m.must(err)
-	w := winner{store: v.loaded.store, name: "taker"}
+	w := winner{store: v.store, name: "taker"}
 	m.must(v.Close())
 	m.ledger.Read(func(c *catalog.Catalog) { w.catalog = c.Clone() })
 	return w

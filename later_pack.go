@@ -18,7 +18,7 @@ import (
 // If such a pack has records that the journal does not know, the journal is older than the pack, as when only the
 // journal was put back from a copy. The store would assign those seqs again, and overwrite the pack. In that case why
 // is the reason to refuse appends. If such a pack has records of a missing pack, it is set aside and kept.
-func (l *loaded) laterPack(ctx context.Context, fsy fsys.FS, cat *catalog.Catalog, rec *journal.Recovery, found warm.Found) (why string, err error) {
+func (l *readState) laterPack(ctx context.Context, fsy fsys.FS, cat *catalog.Catalog, rec *journal.Recovery, found warm.Found) (why string, err error) {
 	if len(found.Undecided) == 0 {
 		return "", nil
 	}

@@ -27,8 +27,8 @@ import (
 	"github.com/aof2/aof/internal/tier/warm"
 )
 
-// loaded is the state of a store as it was read from its directory.
-type loaded struct {
+// readState is the part of a store that reads need. A View has one, and so does each instance of a Store.
+type readState struct {
 	journal   *journal.Journal // not started
 	ledger    *ledger.Ledger
 	tier      *warm.Tier
@@ -77,7 +77,7 @@ func (from *source) config(opts *Options, mode loadMode, event func(journal.Even
 }
 
 // load reads the newest snapshot that verifies and the journal after it.
-func load(ctx context.Context, from source, opts *Options, mode loadMode, events *eventFeed) (*loaded, error) {
+func load(ctx context.Context, from source, opts *Options, mode loadMode, events *eventFeed) (*readState, error) {
 	fsy := from.fs
 	if err := backup.Unfinished(fsy); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
@@ -118,7 +118,7 @@ func load(ctx context.Context, from source, opts *Options, mode loadMode, events
 			return nil, errors.Join(err, rec.Close())
 		}
 	}
-	l := &loaded{ledger: ledger, snapshots: snapshots, store: found.Store, clean: found.Clean}
+	l := &readState{ledger: ledger, snapshots: snapshots, store: found.Store, clean: found.Clean}
 	strays, err := l.openTiers(from.packs, cat, opts, mode, events)
 	if err != nil {
 		return nil, errors.Join(err, rec.Close())
@@ -170,7 +170,7 @@ const (
 )
 
 // openTiers opens the packs that the catalog names, on the disk and in the bucket.
-func (l *loaded) openTiers(fsy fsys.FS, cat *catalog.Catalog, opts *Options, mode loadMode, events *eventFeed) (warm.Found, error) {
+func (l *readState) openTiers(fsy fsys.FS, cat *catalog.Catalog, opts *Options, mode loadMode, events *eventFeed) (warm.Found, error) {
 	cache, err := packs.NewCache(frameCache, tableCache)
 	if err != nil {
 		return warm.Found{}, err
@@ -212,7 +212,7 @@ func repeats(fsy fsys.FS) bool {
 
 // giveWay returns the function by which a scan of the bucket takes turns with appends. In a repeatable simulation it
 // returns nil, because the waiting times would depend on which goroutine decodes a frame.
-func (l *loaded) giveWay(fsy fsys.FS) func(stop <-chan struct{}) {
+func (l *readState) giveWay(fsy fsys.FS) func(stop <-chan struct{}) {
 	if repeats(fsy) {
 		return nil
 	}
@@ -229,8 +229,8 @@ func claimElsewhere(c *catalog.Catalog) uint64 {
 	return c.Claim()
 }
 
-// bucket returns the bucket that packs are uploaded to, or nil if they are not uploaded.
-func (l *loaded) bucket(fsy fsys.FS, opts *Options) *mover.Bucket {
+// uploadBucket returns the bucket that packs are uploaded to, or nil if they are not uploaded.
+func (l *readState) uploadBucket(fsy fsys.FS, opts *Options) *mover.Bucket {
 	if l.cold == nil || opts.HotOnly {
 		return nil
 	}
@@ -249,7 +249,7 @@ func (l *loaded) bucket(fsy fsys.FS, opts *Options) *mover.Bucket {
 }
 
 // closeTiers closes the tiers that openTiers opened.
-func (l *loaded) closeTiers() error {
+func (l *readState) closeTiers() error {
 	if l.cold == nil {
 		return l.tier.Close()
 	}
@@ -258,7 +258,7 @@ func (l *loaded) closeTiers() error {
 
 // reportPacks adds the problems with packs to the report. Records that are also in a hot file or in the bucket are not
 // lost with their pack.
-func (l *loaded) reportPacks(cat *catalog.Catalog, problems []warm.Problem) {
+func (l *readState) reportPacks(cat *catalog.Catalog, problems []warm.Problem) {
 	for _, p := range problems {
 		state, ok := cat.Pack(p.ID)
 		if !ok || p.Name != warm.Name(p.ID) { // an unfinished file is not a copy of a pack

@@ -267,16 +267,16 @@ func (s *Store) copiesIn(backup *View) coordinator.Source {
 		return s.putBack()
 	}
 	return func(ordinal uint32, first, last uint64, add func(segment.Record, uint64) error) error {
-		here, there := s.journal.Lane(ordinal), backup.loaded.journal.Lane(ordinal)
+		here, there := s.journal.Lane(ordinal), backup.journal.Lane(ordinal)
 		if here == nil || there == nil {
 			return nil
 		}
-		common, err := haveBoth(s.journal, here, backup.loaded.journal, there, last+1)
+		common, err := haveBoth(s.journal, here, backup.journal, there, last+1)
 		if err != nil {
 			return err
 		}
-		return eachRecord(backup.loaded.journal, there, first, min(last, there.Durable()), func(rec segment.Record, epoch uint64) error {
-			if life := lifeAt(s.ledger, rec.Place); !common && (life == 0 || life != lifeAt(backup.loaded.ledger, rec.Place)) {
+		return eachRecord(backup.journal, there, first, min(last, there.Durable()), func(rec segment.Record, epoch uint64) error {
+			if life := lifeAt(s.ledger, rec.Place); !common && (life == 0 || life != lifeAt(backup.ledger, rec.Place)) {
 				return nil
 			}
 			return add(rec, epoch)

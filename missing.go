@@ -27,7 +27,7 @@ type MissingRecords struct {
 func (s *Store) Missing() []MissingRecords { return missingIn(present(s).ledger) }
 
 // Missing lists the records that are missing, as Store.Missing does.
-func (v *View) Missing() []MissingRecords { return missingIn(v.loaded.ledger) }
+func (v *View) Missing() []MissingRecords { return missingIn(v.ledger) }
 
 func missingIn(l *ledger.Ledger) (missing []MissingRecords) {
 	l.Read(func(cat *catalog.Catalog) { missing = missingOf(cat) })

@@ -125,7 +125,7 @@ func (s *Store) open(ctx context.Context) (err error) {
 	s.journal, s.ledger, s.recovery, s.tier, s.cold, s.locator = l.journal, l.ledger, l.report, l.tier, l.cold, l.locator
 	s.unread = unread(s.journal, s.recovery.Damage) // before any hot file is recycled
 	s.ledger.Read(func(c *catalog.Catalog) { s.inherited = c.LastFile() })
-	bucket := l.bucket(s.room, &s.opts)
+	bucket := l.uploadBucket(s.room, &s.opts)
 	s.leading.keep(bucket)
 	s.coordinator = coordinator.New(coordinator.Config{
 		FS: s.room, Journal: s.journal, Ledger: s.ledger, Warm: s.tier, WarmRoom: s.warmRoom, HotOnly: s.opts.HotOnly, Merge: mergeOf(s.opts.FS), SliceHolds: sliceHolds(s.opts.FS), MostUncut: uncutOf(s.opts.FS), LocalAge: s.opts.LocalAge, DeletedAge: s.opts.deletedAge(), Retain: s.opts.retain(), Store: l.store, Snapshots: l.snapshots, Event: s.acted, Yield: yieldsOf(s.fs),

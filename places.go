@@ -57,8 +57,8 @@ func (v *View) Places(name string) ([]PlaceInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	harm := slices.DeleteFunc(slices.Clone(v.loaded.report.Damage), func(d Damage) bool { return d.Stream != name || d.First == 0 })
-	return places(v.loaded.journal, v.loaded.ledger, v.loaded.locator, lane, harm), nil
+	harm := slices.DeleteFunc(slices.Clone(v.report.Damage), func(d Damage) bool { return d.Stream != name || d.First == 0 })
+	return places(v.journal, v.ledger, v.locator, lane, harm), nil
 }
 
 func places(j *journal.Journal, l *ledger.Ledger, loc *locator.Locator, lane *journal.Lane, harm []Damage) []PlaceInfo {

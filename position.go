@@ -27,7 +27,7 @@ func (s *Store) End() Position {
 }
 
 // End returns the position after all records of the view.
-func (v *View) End() Position { return endOf(v.loaded.journal, v.loaded.ledger) }
+func (v *View) End() Position { return endOf(v.journal, v.ledger) }
 
 func endOf(j *journal.Journal, known *ledger.Ledger) Position {
 	return positionAt(j.Identity(j.Lane(0), "", 0), j.Order.Placed(), &epochs{ledger: known})

@@ -81,8 +81,8 @@ func lose(t *testing.T, packs int, inline bool) *lost {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v.loaded.ledger.Read(func(c *catalog.Catalog) { l.catalog = c.Clone() })
-	l.store = v.loaded.store
+	v.ledger.Read(func(c *catalog.Catalog) { l.catalog = c.Clone() })
+	l.store = v.store
 	if err := v.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -324,9 +324,9 @@ func TestARestoredStoreGoesOnInItsBucket(t *testing.T) {
 		}
 		defer v.Close()
 		var cat *catalog.Catalog
-		v.loaded.ledger.Read(func(c *catalog.Catalog) { cat = c.Clone() })
+		v.ledger.Read(func(c *catalog.Catalog) { cat = c.Clone() })
 		b := cold.NewBucket(l.bucket, rand.New(rand.NewPCG(3, 4)).Uint64)
-		claim, after, err := b.Claim(t.Context(), cold.Standing{Store: v.loaded.store, Terms: []cold.Term{cold.Term(cat.Terms()[0])}, Uploaded: 3})
+		claim, after, err := b.Claim(t.Context(), cold.Standing{Store: v.store, Terms: []cold.Term{cold.Term(cat.Terms()[0])}, Uploaded: 3})
 		if err == nil {
 			err = b.Take(t.Context(), claim, rep.Epoch+1)
 		}

@@ -158,7 +158,7 @@ func (s *Store) RunRetention(ctx context.Context, r RetentionRun) (RetentionPlan
 }
 
 // PlanRetention reports which records a store would trim if it were opened now with the view's options and their clock.
-func (v *View) PlanRetention() RetentionPlan { return v.planRetention(v.loaded.ledger, 0) }
+func (v *View) PlanRetention() RetentionPlan { return v.planRetention(v.ledger, 0) }
 
 // planRetention plans by the catalog of l. newer is the ordinal of a stream whose MaxAge was just shortened, or 0.
 func (v *View) planRetention(l *ledger.Ledger, newer uint32) RetentionPlan {
@@ -169,7 +169,7 @@ func (v *View) retentionDue(l *ledger.Ledger, newer uint32) retention.Plan {
 	now := v.opts.Now()
 	limits := v.opts.Retention.limits()
 	isBackup, stored := false, v.opts.Cold != nil && !v.opts.HotOnly
-	l.Read(func(c *catalog.Catalog) { isBackup = retention.IsBackup(c, v.loaded.journal) })
+	l.Read(func(c *catalog.Catalog) { isBackup = retention.IsBackup(c, v.journal) })
 	guard := retention.Guard{
 		Share: v.opts.RetentionShare, Trusted: math.MinInt64, Opened: now.UnixMilli(), Earlier: retention.EarlierLives(v.fs, limits, isBackup, now.UnixMilli()),
 	}
@@ -180,7 +180,7 @@ func (v *View) retentionDue(l *ledger.Ledger, newer uint32) retention.Plan {
 		guard.NewLimit(newer)
 	}
 	l.Read(func(c *catalog.Catalog) { stored = stored && guard.Earlier.Debt.CountsStored(c, now.UnixMilli()) })
-	return retention.Of(l, v.loaded.journal, v.loaded.tier, limits, now.UnixMilli(), guard, stored)
+	return retention.Of(l, v.journal, v.tier, limits, now.UnixMilli(), guard, stored)
 }
 
 // PlanLimits reports which records a stream would lose if Stream.SetRetention gave it these limits now. It changes
@@ -199,7 +199,7 @@ func (v *View) PlanLimits(name string, r *Retention) (RetentionPlan, error) {
 		l := r.limits()
 		own = &l
 	}
-	asked, shorter, err := retention.WithLimits(v.loaded.ledger, v.loaded.journal, s.Ordinal, own, v.opts.Retention.limits())
+	asked, shorter, err := retention.WithLimits(v.ledger, v.journal, s.Ordinal, own, v.opts.Retention.limits())
 	if err != nil {
 		return RetentionPlan{}, err
 	}
@@ -319,7 +319,7 @@ func (v *View) Retention(name string) (r Retention, own bool, err error) {
 	if err != nil {
 		return Retention{}, false, err
 	}
-	r, own = retentionIn(v.loaded.ledger, s.Ordinal, v.opts.Retention)
+	r, own = retentionIn(v.ledger, s.Ordinal, v.opts.Retention)
 	return r, own, nil
 }
 

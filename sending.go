@@ -37,7 +37,7 @@ func (s *Store) Sending() *Sending {
 // Sending is like [Store.Sending] for the view's directory, whether or not a program has the store open. It is the only
 // way to write through a View.
 func (v *View) Sending() *Sending {
-	log := unsent.Log{Journal: v.loaded.journal, Ledger: v.loaded.ledger}
+	log := unsent.Log{Journal: v.journal, Ledger: v.ledger}
 	return &Sending{files: unsent.Files{FS: v.fs}, log: log, now: v.opts.Now, err: v.needsDir("sending")}
 }
 

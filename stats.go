@@ -154,11 +154,11 @@ func queues(q coordinator.Queues) Queues {
 // Queues reports the pending work, as far as the files show it. Only the program that has the store open knows which
 // files it will prepare and which packs it will merge or hydrate.
 func (v *View) Queues() (q Queues) {
-	_, seal := v.loaded.journal.Queues()
+	_, seal := v.journal.Queues()
 	q.Seal.Waiting = seal.Waiting
 	age := func(newestMs int64) time.Duration { return max(0, v.opts.Now().Sub(time.UnixMilli(newestMs))) }
-	v.loaded.ledger.Read(func(c *catalog.Catalog) {
-		b := coordinator.BacklogOf(c, v.opts.HotOnly, v.loaded.cold != nil || c.Claim() != 0)
+	v.ledger.Read(func(c *catalog.Catalog) {
+		b := coordinator.BacklogOf(c, v.opts.HotOnly, v.cold != nil || c.Claim() != 0)
 		q.Cut.Waiting, q.Upload.Waiting, q.Erase.Waiting = b.Cut, b.Upload, b.Erase
 		if b.Cut > 0 {
 			q.Cut.Oldest = age(c.NewestInFile(b.NextCut))

@@ -219,7 +219,7 @@ func (v *View) StoreReader(ctx context.Context, o StoreReaderOptions) (*StoreRea
 	if o.InBucket && v.bucket == nil {
 		return nil, errViewInBucket
 	}
-	r := &StoreReader{j: v.loaded.journal, ledger: v.loaded.ledger, fetches: v.fetches, lends: lendsOf(v.fs)}
+	r := &StoreReader{j: v.journal, ledger: v.ledger, fetches: v.fetches, lends: lendsOf(v.fs)}
 	err := r.begin(ctx, o)
 	if o.After.Store == r.id && o.After.Place > r.placed {
 		err = v.notYet(o.After.Record, err)

@@ -30,10 +30,10 @@ const viewTries = 5
 //
 // A View can also show a bucket without its directory: see [InspectBucket].
 type View struct {
+	*readState
 	fs      fsys.FS
 	ownFS   bool
-	copies  bool // the view is loaded for a backup
-	loaded  *loaded
+	copies  bool          // the view is loaded for a backup
 	bucket  *viewedBucket // nil in the view of a directory
 	events  *eventFeed    // has no listeners
 	fetches *fetchPool
@@ -66,7 +66,7 @@ func Inspect(ctx context.Context, dir string, opts *Options) (*View, error) {
 	if err := v.load(ctx, &o); err != nil {
 		return nil, errors.Join(openError(dir, err), v.closeFS())
 	}
-	if v.loaded.report.Fresh && !v.running {
+	if v.report.Fresh && !v.running {
 		return nil, errors.Join(fmt.Errorf("%w: %s holds no store", ErrNotFound, dir), v.Close())
 	}
 	return v, nil
@@ -96,9 +96,9 @@ func (v *View) load(ctx context.Context, o *Options) error {
 			mode = loadToCopy
 		}
 		v.events = newEventFeed(&Options{Now: o.Now})
-		v.loaded, err = load(ctx, source{fs: v.fs, packs: v.fs, note: note}, o, mode, v.events)
+		v.readState, err = load(ctx, source{fs: v.fs, packs: v.fs, note: note}, o, mode, v.events)
 		after, newer, _ := v.fs.Locked(lockName) // a failure here is met again in the next call
-		moved := after && (!held || !bytes.Equal(note, newer) || err != nil || len(v.loaded.report.Damage) > 0 || v.loaded.report.ReadOnly != nil || !v.loaded.tier.Whole())
+		moved := after && (!held || !bytes.Equal(note, newer) || err != nil || len(v.report.Damage) > 0 || v.report.ReadOnly != nil || !v.tier.Whole())
 		if err == nil && (!moved || try == viewTries) {
 			return nil
 		}
@@ -106,7 +106,7 @@ func (v *View) load(ctx context.Context, o *Options) error {
 			return err
 		}
 		if err == nil {
-			if err := errors.Join(v.loaded.journal.CloseView(), v.loaded.closeTiers()); err != nil {
+			if err := errors.Join(v.journal.CloseView(), v.closeTiers()); err != nil {
 				return err
 			}
 		}
@@ -123,21 +123,21 @@ func (v *View) load(ctx context.Context, o *Options) error {
 func (v *View) Running() (holder string, running bool) { return v.holder, v.running }
 
 // Recovery returns what Inspect found.
-func (v *View) Recovery() Recovery { return v.loaded.report }
+func (v *View) Recovery() Recovery { return v.report }
 
 // Streams lists the streams, sorted by name.
 func (v *View) Streams() iter.Seq2[string, StreamInfo] {
 	return func(yield func(string, StreamInfo) bool) {
 		var names []catalog.Named
-		v.loaded.ledger.Read(func(c *catalog.Catalog) { names = c.Names() })
+		v.ledger.Read(func(c *catalog.Catalog) { names = c.Names() })
 		for _, n := range names {
 			var s catalog.StreamState
-			v.loaded.ledger.Read(func(c *catalog.Catalog) { s, _ = c.ByOrdinal(n.Ordinal) })
-			l := v.loaded.journal.Lane(n.Ordinal)
+			v.ledger.Read(func(c *catalog.Catalog) { s, _ = c.ByOrdinal(n.Ordinal) })
+			l := v.journal.Lane(n.Ordinal)
 			if l == nil {
 				continue
 			}
-			if !yield(s.Name, describe(v.loaded.journal, l, s, v.loaded.ledger)) {
+			if !yield(s.Name, describe(v.journal, l, s, v.ledger)) {
 				return
 			}
 		}
@@ -150,13 +150,13 @@ func (v *View) Stream(name string) (StreamInfo, error) {
 	if err != nil {
 		return StreamInfo{}, err
 	}
-	return describe(v.loaded.journal, l, s, v.loaded.ledger), nil
+	return describe(v.journal, l, s, v.ledger), nil
 }
 
 func (v *View) state(name string) (s catalog.StreamState, l *journal.Lane, err error) {
 	ok := false
-	v.loaded.ledger.Read(func(c *catalog.Catalog) { s, ok = c.ByName(name) })
-	if l = v.loaded.journal.Lane(s.Ordinal); !ok || l == nil {
+	v.ledger.Read(func(c *catalog.Catalog) { s, ok = c.ByName(name) })
+	if l = v.journal.Lane(s.Ordinal); !ok || l == nil {
 		return s, nil, fmt.Errorf("%w: stream %q", ErrNotFound, name)
 	}
 	return s, l, nil
@@ -165,7 +165,7 @@ func (v *View) state(name string) (s catalog.StreamState, l *journal.Lane, err e
 // Pinned names up to eight streams with records in the oldest sealed journal file that is needed and not in a pack yet.
 // Trimming all of these streams frees that file.
 func (v *View) Pinned() (names []string) {
-	v.loaded.ledger.Read(func(c *catalog.Catalog) { names = c.Pinned(mostPinned) })
+	v.ledger.Read(func(c *catalog.Catalog) { names = c.Pinned(mostPinned) })
 	return names
 }
 
@@ -184,14 +184,14 @@ func (v *View) Full() error {
 		if err != nil {
 			return fmt.Errorf("check the space of the packs: %w", err)
 		}
-		v.loaded.ledger.Read(func(c *catalog.Catalog) {
-			v.loaded.journal.Room.LeaveForPacks(coordinator.SpareOf(c, packs.Whole(), v.opts.HotFileSize))
+		v.ledger.Read(func(c *catalog.Catalog) {
+			v.journal.Room.LeaveForPacks(coordinator.SpareOf(c, packs.Whole(), v.opts.HotFileSize))
 		})
 	}
-	if err = v.loaded.journal.Room.WouldBeFull(room); !errors.Is(err, journal.ErrFull) {
+	if err = v.journal.Room.WouldBeFull(room); !errors.Is(err, journal.ErrFull) {
 		return translate(err)
 	}
-	err = keptFor(err, v.retentionDue(v.loaded.ledger, 0).Servers)
+	err = keptFor(err, v.retentionDue(v.ledger, 0).Servers)
 	return &FullError{Used: room.Used(), Budget: room.Limit(), Pinned: v.Pinned(), Err: err}
 }
 
@@ -209,9 +209,9 @@ func (v *View) Reader(name string, o ReaderOptions) (*Reader, error) {
 	if o.Undurable {
 		return nil, invalidf("a view cannot be Undurable: it reads only what is on the disk")
 	}
-	r, err := newReader(context.Background(), v.loaded.journal, v.loaded.ledger, l, name, s.CreatedMs, o, v.fetches, nil)
+	r, err := newReader(context.Background(), v.journal, v.ledger, l, name, s.CreatedMs, o, v.fetches, nil)
 	if err != nil {
-		if c := o.FromCursor; c.Stream == v.loaded.journal.Identity(l, name, s.CreatedMs) && uint64(c.Seq) > l.Durable() {
+		if c := o.FromCursor; c.Stream == v.journal.Identity(l, name, s.CreatedMs) && uint64(c.Seq) > l.Durable() {
 			err = v.notYet(c, err)
 		}
 		return nil, err
@@ -228,11 +228,11 @@ func (v *View) Files() []FileInfo {
 	if v.bucket != nil {
 		return v.tailFiles()
 	}
-	return describeFiles(v.loaded.journal, v.loaded.ledger)
+	return describeFiles(v.journal, v.ledger)
 }
 
 // Packs lists the packs, oldest first.
-func (v *View) Packs() []PackInfo { return describePacks(v.loaded.ledger) }
+func (v *View) Packs() []PackInfo { return describePacks(v.ledger) }
 
 // Damaged lists the damage that readers, Verify or a backup have found in this view. A program that has the store open
 // does not know of this damage: see Store.NoteDamage.
@@ -247,15 +247,15 @@ func (v *View) Damaged() (all []KnownDamage) {
 // files or objects that were to be verified.
 func (v *View) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 	o.Cold = o.Cold || v.bucket != nil
-	rep, err := verify(ctx, v.fs, v.loaded.journal, v.loaded.ledger, v.loaded.locator, v.loaded.report, o)
-	if err == nil && len(rep.Damage) > 0 && v.bucket == nil && (v.running || v.loaded.journal.Directory.MovedOn()) {
+	rep, err := verify(ctx, v.fs, v.journal, v.ledger, v.locator, v.report, o)
+	if err == nil && len(rep.Damage) > 0 && v.bucket == nil && (v.running || v.journal.Directory.MovedOn()) {
 		rep, err = v.confirm(ctx, rep)
 	}
 	if err != nil {
 		return rep, err
 	}
 	v.reportTail(rep, o.Streams)
-	err = verifyTail(ctx, v.loaded.locator, nil, o, rep)
+	err = verifyTail(ctx, v.locator, nil, o, rep)
 	for _, d := range rep.Damage {
 		v.events.damage(KnownDamage{Damage: d}, v.events.emit)
 	}
@@ -293,7 +293,7 @@ func (v *View) parts() map[string]bool {
 // MissingObjects is like [Store.MissingObjects] for the view, but uploads nothing. Objects that the running program has
 // just deleted can be among them; call Inspect again then.
 func (v *View) MissingObjects(ctx context.Context) ([]MissingObject, error) {
-	_, objects, err := missingFrom(ctx, v.loaded.locator, nil)
+	_, objects, err := missingFrom(ctx, v.locator, nil)
 	return objects, translate(err)
 }
 
@@ -307,7 +307,7 @@ func (v *View) Close() error {
 		return v.closeBucket()
 	}
 	v.fetches.stop()
-	return errors.Join(v.loaded.journal.CloseView(), v.loaded.closeTiers(), v.closeFS())
+	return errors.Join(v.journal.CloseView(), v.closeTiers(), v.closeFS())
 }
 
 func (v *View) closeFS() error {

@@ -76,7 +76,7 @@ func viewBucket(ctx context.Context, source *shipped.Source, o Options, told fun
 		}
 	}
 	if stuck := v.bucket.Stuck(); stuck != nil {
-		v.loaded.report.Notes = append(v.loaded.report.Notes, stuck.Error())
+		v.report.Notes = append(v.report.Notes, stuck.Error())
 	}
 	return v, nil
 }
@@ -93,8 +93,8 @@ func mirror(source *shipped.Source, first shipped.State, o Options, told func(Ev
 	o.FS = fsys.None{}
 	v := &View{fs: o.FS, fetches: newFetchPool(maxFetches, maxRemoteFetches), opts: o}
 	// The tiers get no store id. So a bucket that another store has taken is ErrDiverged, and not ErrUnavailable.
-	l := &loaded{ledger: ledger.New(catalog.New())}
-	v.loaded, v.events = l, newEventFeed(&Options{Now: v.opts.Now, OnEvent: told})
+	l := &readState{ledger: ledger.New(catalog.New())}
+	v.readState, v.events = l, newEventFeed(&Options{Now: v.opts.Now, OnEvent: told})
 	v.events.ledger = l.ledger
 	if _, err := l.openTiers(v.fs, catalog.New(), &v.opts, loadToView, v.events); err != nil {
 		return nil, err
@@ -165,7 +165,7 @@ func (v *View) notYet(c Cursor, err error) error {
 		return err
 	}
 	lost := false
-	v.loaded.ledger.Read(func(cat *catalog.Catalog) {
+	v.ledger.Read(func(cat *catalog.Catalog) {
 		life, known := cat.LifeOf(lifeOf(c.Epoch))
 		at, _ := cat.LifeAt(life.First + c.Epoch&math.MaxUint32)
 		lost = known && life.Number != 0 && at != life
@@ -179,9 +179,9 @@ func (v *View) notYet(c Cursor, err error) error {
 // closeBucket is Close for the view of a bucket. The journal is closed first: so the readers of a follower can tell
 // that an error comes from the end of their life.
 func (v *View) closeBucket() error {
-	err := v.loaded.journal.CloseView()
+	err := v.journal.CloseView()
 	v.bucket.end()
-	err = errors.Join(err, v.loaded.closeTiers())
+	err = errors.Join(err, v.closeTiers())
 	v.fetches.stop()
 	v.bucket.Close()
 	return err
@@ -190,9 +190,9 @@ func (v *View) closeBucket() error {
 // tailFiles describes the parts of hot files that the view of a bucket holds in memory, oldest first.
 func (v *View) tailFiles() (files []FileInfo) {
 	var names []catalog.Named
-	v.loaded.ledger.Read(func(c *catalog.Catalog) { names = c.Names() })
+	v.ledger.Read(func(c *catalog.Catalog) { names = c.Names() })
 	for _, n := range names {
-		l := v.loaded.journal.Lane(n.Ordinal)
+		l := v.journal.Lane(n.Ordinal)
 		if l == nil {
 			continue
 		}
