@@ -25,7 +25,7 @@ func (u *uploads) mayAdopt(ctx context.Context) error {
 	if !errors.Is(err, cold.ErrNoHead) {
 		return translate(err)
 	}
-	found, err := s.Verify(ctx, VerifyOptions{})
+	found, err := s.verify(ctx, VerifyOptions{})
 	if err != nil {
 		return err
 	}

@@ -55,26 +55,20 @@ type BackupReport struct {
 // being made there, ErrUnavailable if All is set and the bucket does not respond, and ErrStale if the store removed
 // files faster than they were copied.
 func (s *Store) Backup(ctx context.Context, dir string, o *BackupOptions) (*BackupReport, error) {
-	if s = present(s); s.follower != nil {
-		return nil, errFollowerBackup
-	}
-	if err := s.use(ctx); err != nil {
+	b, err := s.instance().role.newBackup(ctx)
+	if err != nil {
 		return nil, err
 	}
-	b := &copying{from: s.fs, cold: s.opts.Cold, once: s.copyOnce, events: s.events}
 	return b.into(ctx, dir, o)
 }
 
 // BackupArchive is like [Store.Backup] but writes a tar archive to w. Extracting the archive into an empty directory
 // yields the store. An incomplete archive yields no store. The tar headers name the owner of the store.
 func (s *Store) BackupArchive(ctx context.Context, w io.Writer, o *BackupOptions) (*BackupReport, error) {
-	if s = present(s); s.follower != nil {
-		return nil, errFollowerBackup
-	}
-	if err := s.use(ctx); err != nil {
+	b, err := s.instance().role.newBackup(ctx)
+	if err != nil {
 		return nil, err
 	}
-	b := &copying{from: s.fs, cold: s.opts.Cold, once: s.copyOnce, events: s.events}
 	return b.archive(ctx, w, o)
 }
 
@@ -97,12 +91,20 @@ func (v *View) BackupArchive(ctx context.Context, w io.Writer, o *BackupOptions)
 	return b.archive(ctx, w, o)
 }
 
+func (s *writer) newBackup(ctx context.Context) (*copying, error) {
+	return &copying{from: s.fs, cold: s.opts.Cold, once: s.copyOnce, events: s.events}, s.use(ctx)
+}
+
+func (f *follower) newBackup(context.Context) (*copying, error) {
+	return nil, invalidf("a follower has no records on its disk: make the backup on the leader")
+}
+
 // copyOnce copies the store as it is now. The report is nil if files were removed during the copy.
-func (s *Store) copyOnce(ctx context.Context, c *backup.Copy) (*backup.Report, error) {
+func (s *writer) copyOnce(ctx context.Context, c *backup.Copy) (*backup.Report, error) {
 	var p pace.Pacer
 	return c.Take(ctx, backup.Source{
 		Journal: s.journal, Ledger: s.ledger, Locator: s.locator, GiveWay: func() { p.GiveWay(s.journal, ctx.Done()) },
-		FS: s.fs, Unread: s.unread, Final: s.recovery.ReadOnly != nil,
+		FS: s.fs, Unread: s.unread, Final: s.report.ReadOnly != nil,
 	})
 }
 

@@ -72,13 +72,14 @@ func commitOf(rec *segment.Record) CommitRef {
 // [Store.CreateStream].
 func (s *Store) TryCommit(c *Commit) (Receipt, error) {
 	m, err := newCommitting(&s.opts, c)
-	if err == nil {
-		err = notInTurn(s)
-	}
 	if err != nil {
 		return Receipt{}, err
 	}
-	m.bind(present(s))
+	wr, err := s.tryLeader()
+	if err != nil {
+		return Receipt{}, err
+	}
+	m.bind(wr)
 	if _, err := m.try(nil); err != nil {
 		return Receipt{}, err
 	}
@@ -97,20 +98,22 @@ func (s *Store) Commit(ctx context.Context, c *Commit) (Receipt, error) {
 	if err != nil {
 		return Receipt{}, err
 	}
-	if c.Ack <= AckBucket { // a follower does not wait with a commit that every life refuses
-		if err := inTurn(ctx, &s); err != nil {
-			return Receipt{}, err
-		}
+	if c.Ack > AckBucket { // a follower does not wait with a commit that the leader would refuse
+		return Receipt{}, errAckLevel(c.Ack)
 	}
-	if err := s.uploads.checkAck(c.Ack); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
+		return Receipt{}, err
+	}
+	if err := wr.uploads.checkAck(c.Ack); err != nil {
 		return Receipt{}, err
 	}
 	begin := time.Now()
-	m.bind(s)
+	m.bind(wr)
 	t, err := m.try(nil)
 	if err != nil {
 		// The line ends a wait when its lane is deleted. A commit goes by names, so it waits as no stream's.
-		if t, err = inLine(ctx, s.journal, s.journal.Lane(0), err, m.try); err != nil {
+		if t, err = inLine(ctx, wr.journal, wr.journal.Lane(0), err, m.try); err != nil {
 			return Receipt{}, err
 		}
 	}
@@ -119,14 +122,14 @@ func (s *Store) Commit(ctx context.Context, c *Commit) (Receipt, error) {
 		return done, nil
 	}
 	first := done.Parts[0]
-	if err := s.journal.Wait(ctx, t); err != nil {
+	if err := wr.journal.Wait(ctx, t); err != nil {
 		return done, &UnsettledError{First: first.First, Last: first.Last, Err: translate(err)}
 	}
-	s.appendTime.Since(begin)
+	wr.appendTime.Since(begin)
 	for i := 0; c.Ack == AckBucket && i < len(done.Parts); i++ {
 		p := done.Parts[i]
 		records := catalog.Range{Ordinal: m.Parts[i].Lane.Ordinal, First: uint64(p.First), Last: uint64(p.Last)}
-		if err := s.uploads.wait(ctx, records); err != nil {
+		if err := wr.uploads.wait(ctx, records); err != nil {
 			return done, &UnsettledError{First: first.First, Last: first.Last, Durable: true, Err: err}
 		}
 	}
@@ -222,8 +225,8 @@ func roomForMarks(b *journal.Batch) []byte {
 	return make([]byte, 0, size)
 }
 
-// bind chooses the life of the store that accepts the commit.
-func (m *committing) bind(s *Store) {
+// bind chooses the writer that accepts the commit.
+func (m *committing) bind(s *writer) {
 	if m.store = s; len(m.conditions) > 0 {
 		m.conditions.judgeCursors(s.ledger)
 		m.Check = m.conditions.check

@@ -16,26 +16,27 @@ import (
 // name, ErrInvalid if the name is not 1 to 255 bytes of UTF-8 without NUL or the metadata is too long, and ErrFull if
 // HotBudget has no space for the stream's entry in the catalog.
 func (s *Store) CreateStream(ctx context.Context, name string, o *StreamOptions) (*Stream, error) {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return nil, err
 	}
 	if err := checkStream(name, o); err != nil {
 		return nil, err
 	}
-	made := creation{store: s}
-	t, err := s.decide(ctx, func(c *catalog.Catalog) (catalog.Decision, error) {
+	made := creation{store: wr}
+	t, err := wr.decide(ctx, func(c *catalog.Catalog) (catalog.Decision, error) {
 		if err := made.only(c, name, o); err != nil {
 			return nil, err
 		}
 		return made.decisions[0], nil
 	}, ledger.Hooks{Accepted: func(_ catalog.Decision, t journal.Ticket) {
-		made.streams[0].lane = s.journal.AddLane(made.decisions[0].Ordinal)
+		made.streams[0].lane = wr.journal.AddLane(made.decisions[0].Ordinal)
 		made.Made(t)
 	}})
 	if err != nil {
 		return nil, err
 	}
-	if err := s.settled(ctx, t); err != nil {
+	if err := wr.settled(ctx, t); err != nil {
 		return nil, err
 	}
 	return made.streams[0], nil
@@ -51,27 +52,28 @@ func (s *Store) CreateStream(ctx context.Context, name string, o *StreamOptions)
 // The errors are those of [Store.CreateStream] and [Stream.AppendBatch]. After ErrExists, append to the existing
 // stream.
 func (s *Store) BeginStream(ctx context.Context, name string, o *StreamOptions, b *Batch) (*Stream, error) {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return nil, err
 	}
 	batch, err := b.journal()
 	if err != nil {
 		return nil, err
 	}
-	if err := s.opts.checkBatch(&batch); err != nil {
+	if err := wr.opts.checkBatch(&batch); err != nil {
 		return nil, err
 	}
-	if err := s.uploads.checkAck(b.Ack); err != nil {
+	if err := wr.uploads.checkAck(b.Ack); err != nil {
 		return nil, err
 	}
 	if err := checkStream(name, o); err != nil {
 		return nil, err
 	}
-	begun := &beginning{creation: creation{store: s}, name: name, options: o}
+	begun := &beginning{creation: creation{store: wr}, name: name, options: o}
 	begun.commit.Parts = []journal.Part{{Batch: batch}}
 	t, err := wait(ctx, func() (journal.Ticket, error) {
-		t, err := s.ledger.Append(&begun.commit, begun, nil)
-		return t, s.refusal(err)
+		t, err := wr.ledger.Append(&begun.commit, begun, nil)
+		return t, wr.refusal(err)
 	})
 	if errors.Is(err, ErrTooLarge) { // the records alone fill a hot file
 		return createFor(ctx, s, name, o, b)
@@ -82,11 +84,11 @@ func (s *Store) BeginStream(ctx context.Context, name string, o *StreamOptions, 
 	if b.Ack == AckAccepted {
 		return st, nil
 	}
-	if err := s.journal.Wait(ctx, t); err != nil {
+	if err := wr.journal.Wait(ctx, t); err != nil {
 		return st, unsettled(t, len(b.Records), err)
 	}
 	if b.Ack == AckBucket {
-		return st, s.uploads.await(ctx, st, 1, Seq(len(b.Records)))
+		return st, wr.uploads.await(ctx, st, 1, Seq(len(b.Records)))
 	}
 	return st, nil
 }
@@ -140,7 +142,7 @@ func checkStream(name string, o *StreamOptions) error {
 
 // creation is the streams that one step creates. Its methods run under the ledger's mutex.
 type creation struct {
-	store     *Store
+	store     *writer
 	streams   []*Stream
 	decisions []catalog.Created
 }
@@ -156,7 +158,8 @@ func (m *creation) add(c *catalog.Catalog, name string, o *StreamOptions) *Strea
 		}
 	}
 	st := &Stream{
-		store: m.store, lane: journal.NewLane(d.Ordinal), name: name, created: time.UnixMilli(d.TimeMs), metadata: d.Options,
+		store: m.store.instance, lane: journal.NewLane(d.Ordinal), name: name,
+		created: time.UnixMilli(d.TimeMs), metadata: d.Options,
 	}
 	m.streams, m.decisions = append(m.streams, st), append(m.decisions, d)
 	return st

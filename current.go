@@ -23,10 +23,9 @@ const staleAfter = 3
 //
 // It reads the bucket and relies on no clock. Concurrent calls share their requests. After ErrUnavailable or ErrFenced,
 // try again later or use the other machine.
-func (s *Store) ConfirmCurrent(ctx context.Context) error {
-	if s = present(s); s.follower != nil {
-		return s.follower.confirm(ctx)
-	}
+func (s *Store) ConfirmCurrent(ctx context.Context) error { return s.instance().role.confirm(ctx) }
+
+func (s *writer) confirm(ctx context.Context) error {
 	if err := s.use(ctx); err != nil || s.leading == nil {
 		return err
 	}
@@ -54,8 +53,8 @@ func (f *follower) confirm(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctxerr.Error(ctx)
 	}
-	if life := f.life.Load(); life.follower == nil {
-		return life.ConfirmCurrent(ctx)
+	if wr := f.front.instance().writer; wr != nil {
+		return wr.confirm(ctx)
 	} else if f.looks.Ended() {
 		return ErrClosed
 	}

@@ -119,7 +119,7 @@ func (st *Stream) Begin() Cursor {
 // if you read the stream anyway, use [Reader.Cursor]. It returns ErrInvalid if no such record has been accepted. The
 // other errors are those of a Reader, and the context's.
 func (st *Stream) CursorAfter(ctx context.Context, seq Seq) (Cursor, error) {
-	st = st.present()
+	st = st.current()
 	if b := st.Bounds(); seq == 0 || seq >= b.Next {
 		return Cursor{}, invalidf("record %d has not been accepted: the next one will be %d", seq, b.Next)
 	}

@@ -51,19 +51,18 @@ func OpenOrFollow(ctx context.Context, dir string, opts *Options) (*Store, error
 	if o.Lease == 0 {
 		return nil, invalidf("OpenOrFollow needs Options.Lease; without a lease, use Open or InspectBucket")
 	}
-	at := site{fs: o.FS}
-	var f *follower
-	if err = at.hold(ctx, dir, &o); err == nil {
-		f, err = newFollower(newStore(dir, &o, at))
+	s := newStore(dir, o)
+	if err = s.hold(ctx, dir, &o); err == nil {
+		err = s.follow()
 	}
 	if err != nil {
-		return nil, errors.Join(openError(dir, err), at.giveUp())
+		return nil, errors.Join(openError(dir, err), s.giveUp())
 	}
-	if err := f.start(ctx); err != nil {
-		return nil, errors.Join(err, f.close())
+	if err := s.follower.start(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
 	}
 	o.warnOfUnits()
-	return f.front, nil
+	return s, nil
 }
 
 // Take promotes a follower to leader without waiting for the lease to expire, even if the bucket's owner has no lease.
@@ -73,23 +72,21 @@ func OpenOrFollow(ctx context.Context, dir string, opts *Options) (*Store, error
 // It returns ErrFenced if the owner is still running, another machine was promoted first, or this store has lost its
 // leadership. After any other error the store remains a follower.
 func (s *Store) Take(ctx context.Context) error {
-	if f := present(s).follower; f != nil {
-		if err := f.candidate.take(ctx, f.ended); err != nil {
-			return openError(s.dir, err)
-		}
+	if err := s.instance().role.take(ctx); err != nil {
+		return openError(s.dir, err)
 	}
-	if err := inTurn(ctx, &s); err != nil {
+	if _, err := s.leader(ctx); err != nil {
 		return err
 	}
 	return s.Turn().Lost
 }
 
-// follower is the state behind a store from OpenOrFollow. That store, the front, only passes calls on to a life. A life
-// that follows is a Store made of the view of a bucket. It is replaced if the bucket's history is, and at last by an
-// ordinary Store.
+func (f *follower) take(ctx context.Context) error { return f.candidate.take(ctx, f.ended) }
+
+// follower supplies the instances of a store from OpenOrFollow. An instance that follows is made of the view of a
+// bucket. It is replaced if the bucket's history is, and at last by an instance with a writer.
 type follower struct {
 	front     *Store
-	life      atomic.Pointer[Store]
 	candidate *candidate
 	feed      *streamFeed // delivers the events of the lives that follow
 
@@ -109,24 +106,23 @@ type follower struct {
 	}
 }
 
-// newFollower returns a follower whose life has no streams.
-func newFollower(front *Store) (*follower, error) {
-	f := &follower{front: front, ended: make(chan struct{}), feed: &streamFeed{tell: front.events.emitStream}}
-	front.follower, f.asked = f, make(chan struct{}, 1)
-	f.candidate = newCandidate(front.dir, &front.opts, front.site, front.events)
-	f.candidate.follower, f.candidate.mu.problem = f, errUnchecked
-	blank, err := mirror(nil, shipped.State{Catalog: catalog.New()}, front.opts, nil)
+// follow gives the store its follower, and an instance without streams.
+func (s *Store) follow() error {
+	f := &follower{front: s, ended: make(chan struct{}), feed: &streamFeed{tell: s.events.emitStream}}
+	s.follower, s.stop, f.asked = f, f.close, make(chan struct{}, 1)
+	f.candidate = newCandidate(s)
+	f.candidate.mu.problem = errUnchecked
+	blank, err := mirror(nil, shipped.State{Catalog: catalog.New()}, s.opts, nil)
 	if err == nil {
-		f.life.Store(f.lifeOf(blank))
+		s.current.Store(f.instanceOf(blank))
 	}
-	return f, err
+	return err
 }
 
-// lifeOf makes a life that follows.
-func (f *follower) lifeOf(v *View) *Store {
-	s, l := newStore(f.front.dir, &f.front.opts, site{fs: v.fs}), v.readState
-	s.follower, s.view, s.events, s.fetches = f, v, v.events, v.fetches
-	s.journal, s.ledger, s.recovery, s.tier, s.cold, s.locator = l.journal, l.ledger, l.report, l.tier, l.cold, l.locator
+// instanceOf makes an instance that follows.
+func (f *follower) instanceOf(v *View) *instance {
+	s := newInstance(f.front, v.fs)
+	s.readState, s.view, s.role = v.readState, v, f
 	v.bucket.Changed = func(was, now *catalog.Catalog, ordinals []uint32) { f.tellStreams(s, was, now, ordinals) }
 	return s
 }
@@ -182,7 +178,7 @@ func (f *follower) run(ctx context.Context, failed func(error)) {
 	stop()
 	watcher.Wait()
 	if s != nil {
-		f.replace(s)
+		f.replace(s.instance)
 		f.end()
 	}
 }
@@ -209,7 +205,7 @@ func (f *follower) watch(ctx context.Context) {
 		}
 		f.mu.Unlock()
 		if began.Sub(checked) >= f.lease() {
-			checked, list = began, list || failed || f.life.Load().view.bucket.MayHaveGap(ctx)
+			checked, list = began, list || failed || f.front.instance().view.bucket.MayHaveGap(ctx)
 		}
 		err := f.look(ctx, list)
 		if err == nil && failed && !list {
@@ -219,7 +215,7 @@ func (f *follower) watch(ctx context.Context) {
 			return
 		}
 		f.mu.Lock()
-		f.mu.knows = f.mu.knows || err == nil || !isBlank(f.life.Load())
+		f.mu.knows = f.mu.knows || err == nil || !isBlank(f.front.instance())
 		if f.mu.trouble = err; err == nil {
 			f.mu.seen = began
 		}
@@ -240,12 +236,12 @@ func (f *follower) lease() time.Duration {
 }
 
 // isBlank reports whether a life is that of no bucket.
-func isBlank(life *Store) bool { return life.journal.Store() == [16]byte{} }
+func isBlank(life *instance) bool { return life.journal.Store() == [16]byte{} }
 
 // look moves the life on to the bucket's present state, or replaces it. It returns nil if the life has all records of
 // the bucket. list is as in View.refresh.
 func (f *follower) look(ctx context.Context, list bool) error {
-	life := f.life.Load()
+	life := f.front.instance()
 	v, err := life.view, error(nil)
 	if !isBlank(life) {
 		_, err = v.refresh(ctx, list)
@@ -254,11 +250,11 @@ func (f *follower) look(ctx context.Context, list bool) error {
 		source := shipped.NewSource(life.opts.Cold, randomOf(life.opts.FS))
 		source.Hasty = true
 		diverged := err
-		if v, err = viewBucket(ctx, source, life.opts, f.tell); err == nil {
+		if v, err = viewBucket(ctx, source, *life.opts, f.tell); err == nil {
 			if diverged != nil {
 				f.tell(Event{Kind: EventWaiting, Detail: "this machine follows the new history", Err: diverged})
 			}
-			f.replace(f.lifeOf(v))
+			f.replace(f.instanceOf(v))
 		} else if errors.Is(err, ErrNotFound) && diverged == nil {
 			return nil // nothing was uploaded yet
 		}
@@ -273,8 +269,8 @@ func (f *follower) look(ctx context.Context, list bool) error {
 }
 
 // replace makes next the life, and ends the one that followed. Its readers then move on to next.
-func (f *follower) replace(next *Store) {
-	life := f.life.Load()
+func (f *follower) replace(next *instance) {
+	life := f.front.instance()
 	was, _ := life.ledger.Freeze()
 	now, _ := next.ledger.Freeze()
 	var ordinals []uint32
@@ -282,7 +278,7 @@ func (f *follower) replace(next *Store) {
 		ordinals = append(ordinals, n.Ordinal)
 	}
 	slices.Sort(ordinals)
-	f.life.Store(next)
+	f.front.current.Store(next)
 	f.tellStreams(life, was, now, slices.Compact(ordinals))
 	_ = life.view.Close() // it has no files
 }
@@ -292,7 +288,7 @@ func (f *follower) tell(e Event) { f.feed.add(journal.Ticket{}, e) }
 
 // tellStreams reports those of the streams that were deleted or created between two catalogs. It makes the life forget
 // the handles of the deleted ones.
-func (f *follower) tellStreams(life *Store, was, now *catalog.Catalog, ordinals []uint32) {
+func (f *follower) tellStreams(life *instance, was, now *catalog.Catalog, ordinals []uint32) {
 	var deleted, created []Event
 	for _, ordinal := range ordinals {
 		before, lived := was.ByOrdinal(ordinal)
@@ -340,11 +336,11 @@ func (f *follower) sees(ctx context.Context) error {
 	return fmt.Errorf("%w: this machine has not read the bucket yet: %s", ErrUnavailable, f.mu.trouble.Error())
 }
 
-// check is Store.CheckBucket. The last look answers for it.
-func (f *follower) check(ctx context.Context) error {
+// visitBucket is Store.CheckBucket. The last look answers for it.
+func (f *follower) visitBucket(ctx context.Context) error {
 	err := f.sees(ctx)
 	_, trouble := f.sight()
-	return cmp.Or(present(f.front).use(context.Background()), err, trouble)
+	return cmp.Or(f.front.instance().use(context.Background()), err, trouble)
 }
 
 // behind is since when the life may lack records that the bucket has.
@@ -361,19 +357,53 @@ func (f *follower) turn() Turn {
 	return t
 }
 
-// close is Store.Close.
-func (f *follower) close() (err error) {
+// close is Store.stop.
+func (f *follower) close() error {
 	f.cancel()
 	f.work.Wait()
-	if life := f.life.Load(); life.follower == nil {
-		err = life.Close()
-	} else {
-		life.mu.Lock()
-		life.mu.closed = true
-		life.mu.Unlock()
-		f.end()
-		err = errors.Join(life.view.Close(), f.front.giveUp())
+	defer f.feed.end()
+	in := f.front.instance()
+	if in.writer != nil {
+		return in.writer.shutDown()
 	}
-	f.feed.end()
-	return err
+	in.mu.Lock()
+	in.mu.closed = true
+	in.mu.Unlock()
+	f.end()
+	return in.view.Close()
+}
+
+// awaitStream returns a stream as soon as the leader has created it, or nil as soon as this store can.
+func (f *follower) awaitStream(ctx context.Context, name string, o *StreamOptions) (*Stream, error) {
+	if err := checkStream(name, o); err != nil {
+		return nil, err
+	}
+	return wait(ctx, func() (*Stream, error) {
+		looks := f.looks.At()
+		if f.front.instance().writer != nil {
+			return nil, nil
+		}
+		st, err := f.front.Stream(ctx, name)
+		if errors.Is(err, ErrNotFound) || errors.Is(err, ErrUnavailable) {
+			err = &WouldBlockError{Kind: BlockLease, mark: &f.looks, target: looks + 1}
+		}
+		return st, err
+	})
+}
+
+func (f *follower) stats() Stats {
+	life := f.front.instance()
+	seen, problem := f.sight()
+	st := Stats{
+		Bucket: true, BucketSeen: seen, ReadErr: problem, Events: f.front.events.all(), Damage: len(life.damaged()),
+		HotBudget: life.opts.HotBudget, WarmBudget: life.opts.WarmBudget,
+		WouldBlock: map[BlockKind]uint64{
+			BlockHydration: life.fetches.started.Load(), BlockTail: life.fetches.tails.Load(),
+		},
+	}
+	life.ledger.Read(func(c *catalog.Catalog) {
+		st.Streams, st.Packs = c.Len(), c.PackCount()
+		st.ColdPacks, st.ColdBytes = c.Uploaded()
+	})
+	return st
 }

@@ -14,8 +14,8 @@ import (
 
 // outlived reports whether err may come from the end of the life with journal j, and a later life answers for that
 // one. The other errors have moved their reader past some records, or say that it has read all.
-func outlived(life *Store, j *journal.Journal, err error) bool {
-	return life != nil && j.Closed() && present(life) != life && !errors.Is(err, io.EOF) &&
+func outlived(life *instance, j *journal.Journal, err error) bool {
+	return life != nil && j.Closed() && life.front.instance() != life && !errors.Is(err, io.EOF) &&
 		!errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrTrimmed) && !errors.Is(err, ErrNotLocal)
 }
 
@@ -33,7 +33,7 @@ func (r *Reader) outlived(err error) bool {
 // moveOn opens the reader again in the present life, where o says. It waits for no request unless o has FromTime. After
 // an error the reader is as it was, so each further call reports the same.
 func (r *Reader) moveOn(o ReaderOptions) error {
-	st, err := handleIn(present(r.origin.stream.store), r.origin.stream)
+	st, err := handleIn(r.origin.stream.store.front.instance(), r.origin.stream)
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (r *Reader) goesOn(err error) error {
 // moveOn makes the reader continue in the present life. Each stream goes on where it was, so nothing has to be read.
 // After an error the reader is as it was.
 func (r *StoreReader) moveOn() error {
-	life := present(r.life)
+	life := r.life.front.instance()
 	known, now := positionAt(r.id, r.placed, &epochs{ledger: r.ledger}), endOf(life.journal, life.ledger)
 	e := epochs{ledger: life.ledger}
 	other := known.Store != now.Store || known.Place > now.Place || e.strange(known.Record.Epoch, known.Place)

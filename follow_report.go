@@ -15,11 +15,11 @@ import (
 // report describes this machine to the leader.
 func (c *candidate) report(ctx context.Context) lease.Report {
 	t := c.turn()
-	if c.follower != nil {
-		t = c.follower.turn()
+	if c.front.follower != nil {
+		t = c.front.follower.turn()
 	}
 	countKept := func() (records uint64) {
-		all, _ := ListKept(ctx, c.dir, &Options{FS: c.fs}) // a directory that cannot be read shows as a Problem
+		all, _ := ListKept(ctx, c.front.dir, &Options{FS: c.fs}) // an unreadable directory shows as a Problem
 		for _, k := range all {
 			records += k.Records
 		}
@@ -30,8 +30,8 @@ func (c *candidate) report(ctx context.Context) lease.Report {
 }
 
 // markDirectory keeps commands from opening the directory without a lease. A full disk must not keep the machine from
-// following, so a failure is only reported. s is the store if it is open by now: its budget has to count the file.
-func (c *candidate) markDirectory(s *Store) {
+// following, so a failure is only reported. s is the writer if it is open by now: its budget has to count the file.
+func (c *candidate) markDirectory(s *writer) {
 	if s == nil && c.marked != nil && *c.marked == c.seen {
 		return
 	}
@@ -47,7 +47,7 @@ func (c *candidate) markDirectory(s *Store) {
 }
 
 // unmarkDirectory undoes markDirectory for a store that was opened without a lease, which ends its pair.
-func unmarkDirectory(s *Store) {
+func unmarkDirectory(s *writer) {
 	if notes.PairMachine(s.fs) == "" {
 		return
 	}

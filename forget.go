@@ -49,20 +49,21 @@ type ForgetOptions struct {
 // keys of the former owner's last uploads are unknown. Packs in the bucket that the store does not know may hold the
 // records too. Forget deletes those from before a failover, and lists the others in a *RemainsError.
 func (s *Store) Forget(ctx context.Context, name string, o ForgetOptions) error {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return err
 	}
-	if err := s.mayForget(ctx); err != nil {
+	if err := wr.mayForget(ctx); err != nil {
 		return err
 	}
-	choice := keptByName(s.ledger, name, o)
-	before, err := s.deleteOrTrim(ctx, name, o)
+	choice := keptByName(wr.ledger, name, o)
+	before, err := wr.deleteOrTrim(ctx, name, o)
 	if err != nil {
 		return err
 	}
 	wasKept, stays := forgetKept(ctx, fsys.Guard(s.fs, s.lock), choice)
 	// This runs even if no stream was found: hot files may hold a deleted stream that the catalog no longer knows.
-	if err := cmp.Or(s.removeCopies(ctx, before), stays); err != nil || len(before) > 0 || wasKept {
+	if err := cmp.Or(wr.removeCopies(ctx, before), stays); err != nil || len(before) > 0 || wasKept {
 		return err
 	}
 	return noneLeft(name)
@@ -74,14 +75,15 @@ func (s *Store) Forget(ctx context.Context, name string, o ForgetOptions) error 
 // after any error, restart or restore. ForgetAll returns nil when nothing is left. A pack with records of several
 // selected streams is rewritten only once.
 func (s *Store) ForgetAll(ctx context.Context, is func(name string, id uint32) bool) error {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return err
 	}
-	if err := s.mayForget(ctx); err != nil {
+	if err := wr.mayForget(ctx); err != nil {
 		return err
 	}
 	var live, deleted []catalog.Named
-	s.ledger.Read(func(c *catalog.Catalog) { live, deleted = c.Names(), c.Deleted() })
+	wr.ledger.Read(func(c *catalog.Catalog) { live, deleted = c.Names(), c.Deleted() })
 	before := map[uint32]uint64{}
 	for i, st := range slices.Concat(live, deleted) {
 		if !is(st.Name, st.Ordinal) {
@@ -91,19 +93,19 @@ func (s *Store) ForgetAll(ctx context.Context, is func(name string, id uint32) b
 		if i >= len(live) {
 			continue
 		}
-		if err := s.deleteExactly(ctx, st.Ordinal, st.Name); err != nil && !errors.Is(err, ErrNotFound) {
+		if err := wr.deleteExactly(ctx, st.Ordinal, st.Name); err != nil && !errors.Is(err, ErrNotFound) {
 			return err
 		}
 	}
-	if err := allDecided(ctx, s); err != nil { // some may have been deleted a moment ago
+	if err := allDecided(ctx, wr); err != nil { // some may have been deleted a moment ago
 		return err
 	}
 	_, stays := forgetKept(ctx, fsys.Guard(s.fs, s.lock), keptBy(is))
-	return cmp.Or(s.removeCopies(ctx, before), stays)
+	return cmp.Or(wr.removeCopies(ctx, before), stays)
 }
 
 // mayForget returns an error if nothing can be forgotten now. It is called before anything is deleted.
-func (s *Store) mayForget(ctx context.Context) error {
+func (s *writer) mayForget(ctx context.Context) error {
 	if err := s.use(ctx); err != nil {
 		return err
 	}
@@ -120,8 +122,8 @@ func (s *Store) mayForget(ctx context.Context) error {
 // removeCopies has the files and objects with these records removed or rewritten. before has a seq for each stream,
 // below which its records are meant; math.MaxUint64 means a deleted stream, with its name. removeCopies tries again
 // while each attempt leaves fewer files, because one attempt may free the room that the next needs.
-func (s *Store) removeCopies(ctx context.Context, before map[uint32]uint64) error {
-	if err := s.Seal(ctx); err != nil {
+func (s *writer) removeCopies(ctx context.Context, before map[uint32]uint64) error {
+	if err := s.seal(ctx); err != nil {
 		return err
 	}
 	for most := math.MaxInt; ; {
@@ -142,12 +144,12 @@ func (s *Store) removeCopies(ctx context.Context, before map[uint32]uint64) erro
 
 // removeCopiesOnce is one attempt of removeCopies. Even if the attempt fails, it removes the files that belong to no
 // pack and the free files, which may hold the records too.
-func (s *Store) removeCopiesOnce(ctx context.Context, before map[uint32]uint64) error {
+func (s *writer) removeCopiesOnce(ctx context.Context, before map[uint32]uint64) error {
 	f := s.coordinator.Forget(before)
 	defer f.Withdraw()
 	err := s.awaitForgotten(ctx, f)
 	if ctx.Err() == nil && !errors.Is(err, ErrClosed) {
-		if e := cmp.Or(f.Sweep(), s.Reclaim(ctx), f.Settle()); e != nil {
+		if e := cmp.Or(f.Sweep(), s.reclaim(ctx), f.Settle()); e != nil {
 			err = cmp.Or(err, error(&RemainsError{Err: translate(e)}))
 		}
 	}
@@ -161,7 +163,7 @@ func noneLeft(name string) error {
 // checkBucket returns an error if the store has objects in a bucket that it was opened without: they may hold the
 // records. A backup passes without a bucket, because the objects that it knows are the original's. A backup opened with
 // the original's bucket is refused: its packs would wait for changes that it may not make there.
-func (s *Store) checkBucket(ctx context.Context) error {
+func (s *writer) checkBucket(ctx context.Context) error {
 	there, parted := false, false
 	s.ledger.Read(func(c *catalog.Catalog) { parted = c.Parted() })
 	if m := s.coordinator.Mover(); m != nil {
@@ -190,7 +192,7 @@ func (s *Store) checkBucket(ctx context.Context) error {
 
 // deleteOrTrim durably deletes or trims the records to be forgotten. It returns, for each stream, the seq below which
 // records are to be forgotten.
-func (s *Store) deleteOrTrim(ctx context.Context, name string, o ForgetOptions) (map[uint32]uint64, error) {
+func (s *writer) deleteOrTrim(ctx context.Context, name string, o ForgetOptions) (map[uint32]uint64, error) {
 	var live catalog.StreamState
 	var deleted []uint32
 	var err error
@@ -242,7 +244,7 @@ func findStreams(c *catalog.Catalog, name string, id uint32) (live catalog.Strea
 }
 
 // awaitForgotten waits until no file or object holds the data to be forgotten, or returns the error that prevents this.
-func (s *Store) awaitForgotten(ctx context.Context, f *coordinator.Forgetting) error {
+func (s *writer) awaitForgotten(ctx context.Context, f *coordinator.Forgetting) error {
 	defer s.coordinator.Hurry()()
 	start := func() {
 		s.journal.FilesMayBeFree() // failed actions are tried again

@@ -146,26 +146,26 @@ func (h *harmed) of(ordinal uint32) (all []Damage) {
 // Damage is dropped from the list when the file or object is removed or replaced, when its records are trimmed or
 // deleted, or when Verify has read everything without finding it again.
 func (s *Store) Damaged() (left []KnownDamage) {
-	s = present(s)
+	in := s.instance()
 	places := map[uint32][]PlaceInfo{}
-	for _, k := range s.damaged() {
+	for _, k := range in.damaged() {
 		if _, looked := places[k.ordinal]; !looked && k.First != 0 {
-			if st := s.handleOf(k.ordinal); st != nil {
+			if st := in.handleOf(k.ordinal); st != nil {
 				places[k.ordinal] = st.Places()
 			}
 		}
-		k.Spared = s.spared(&k.KnownDamage, places[k.ordinal], (*cold.Tier).Verified)
-		k.Unverified = !k.Spared && s.spared(&k.KnownDamage, places[k.ordinal], (*cold.Tier).Sound)
+		k.Spared = in.spared(&k.KnownDamage, places[k.ordinal], (*cold.Tier).Verified)
+		k.Unverified = !k.Spared && in.spared(&k.KnownDamage, places[k.ordinal], (*cold.Tier).Sound)
 		left = append(left, k.KnownDamage)
 	}
 	return left
 }
 
 // damaged is Damaged without the search for other copies.
-func (s *Store) damaged() (left []harm) {
+func (s *instance) damaged() (left []harm) {
 	h, now := &s.events.harmed, s.opts.Now()
 	s.doubted(now)
-	missing := s.Missing()
+	missing := missingIn(s.ledger)
 	h.lack(s.ledger, missing, now)
 	isGivenUp := func(d *Damage) bool {
 		return slices.ContainsFunc(missing, func(m MissingRecords) bool { return m.settles(d) })
@@ -196,16 +196,16 @@ func (h *harmed) lack(l *ledger.Ledger, missing []MissingRecords, now time.Time)
 	}
 }
 
-func (s *Store) isOver(k *harm, now time.Time) bool {
+func (s *instance) isOver(k *harm, now time.Time) bool {
 	if k.Write {
 		return now.Sub(k.Met) >= writeCounts
 	}
-	return k.ordinal != 0 && s.handleOf(k.ordinal) == nil || s.Mended(k.Damage) // there may be a new stream of that name
+	return k.ordinal != 0 && s.handleOf(k.ordinal) == nil || s.mended(k.Damage) // there may be a new stream of that name
 }
 
 // doubted adds the packs and objects that were found to differ from what was written, unless more exact damage to them
 // is known.
-func (s *Store) doubted(now time.Time) {
+func (s *instance) doubted(now time.Time) {
 	files := []string{}
 	for _, pack := range s.tier.Doubted() {
 		files = append(files, warm.Name(pack))
@@ -232,7 +232,7 @@ func (s *Store) doubted(now time.Time) {
 
 // spared reports whether all data damaged by d has another copy with no known damage. places says where the records of
 // d's stream are. counts says whether the object of a pack is accepted as a copy.
-func (s *Store) spared(d *KnownDamage, places []PlaceInfo, counts func(*cold.Tier, uint64) bool) bool {
+func (s *instance) spared(d *KnownDamage, places []PlaceInfo, counts func(*cold.Tier, uint64) bool) bool {
 	inBucket := func(pack uint64) bool { return s.cold != nil && counts(s.cold, pack) }
 	if d.First != 0 {
 		met := slices.DeleteFunc(slices.Clone(places), func(p PlaceInfo) bool { return p.Last < d.First || p.First > d.Last })
@@ -263,7 +263,7 @@ func (s *Store) spared(d *KnownDamage, places []PlaceInfo, counts func(*cold.Tie
 
 // acted passes on an action of the coordinator. If the action found damage in a hot file, acted has the file scanned to
 // learn which records are damaged.
-func (s *Store) acted(e coordinator.Event) {
+func (s *writer) acted(e coordinator.Event) {
 	if len(e.GivenUp) > 0 {
 		var lost []MissingRecords
 		s.ledger.Read(func(c *catalog.Catalog) { lost = missingAt(c, e.GivenUp, journal.FileName(e.Action.File)) })
@@ -283,24 +283,24 @@ func (s *Store) acted(e coordinator.Event) {
 // NoteDamage adds damage to the list of Damaged. It is for damage that another program found in the same directory, or
 // that was known when the store was last open.
 func (s *Store) NoteDamage(found []KnownDamage) {
-	s = present(s)
+	in := s.instance()
 	for _, d := range found {
 		switch id := idIn(d.File); {
-		case s.renews(d.File):
+		case in.renews(d.File):
 			continue
 		case d.File == warm.Name(id):
-			s.tier.Doubt(id) // the bucket may have it
+			in.tier.Doubt(id) // the bucket may have it
 		case d.isInBucket():
-			s.doubtObject(id, d.File)
+			in.doubtObject(id, d.File)
 		}
-		s.events.damage(d, s.events.emit)
+		in.events.damage(d, in.events.emit)
 	}
 }
 
 // doubtObject has the mover check an object, and upload it again if the pack is on the disk. Until then the object does
 // not count as a copy.
-func (s *Store) doubtObject(pack uint64, key string) {
-	m := s.coordinator.Mover()
+func (s *instance) doubtObject(pack uint64, key string) {
+	m := s.mover
 	if m == nil {
 		return
 	}
@@ -320,8 +320,7 @@ func (s *Store) doubtObject(pack uint64, key string) {
 // too if cold is true. Damage there that was not found again is removed from the list of Damaged. After Store.Verify
 // this call is not needed.
 func (s *Store) NoteIntact(since time.Time, cold bool) {
-	s = present(s)
-	s.events.harmed.forget(func(k *harm) bool { return k.Again.Before(since) && (cold || !k.isInBucket()) })
+	s.instance().events.harmed.forget(func(k *harm) bool { return k.Again.Before(since) && (cold || !k.isInBucket()) })
 }
 
 // Mended reports whether damage has been repaired or no longer matters: the file or object was removed, was replaced by
@@ -329,8 +328,9 @@ func (s *Store) NoteIntact(since time.Time, cold bool) {
 // can be repaired by the time Verify returns, because the store repairs what it can at once.
 //
 // False means that the damage may still exist. Mended does not read the file itself; Verify does.
-func (s *Store) Mended(d Damage) bool {
-	s = present(s)
+func (s *Store) Mended(d Damage) bool { return s.instance().mended(d) }
+
+func (s *instance) mended(d Damage) bool {
 	dir, _ := path.Split(d.File)
 	id := idIn(d.File)
 	switch {
@@ -340,28 +340,24 @@ func (s *Store) Mended(d Damage) bool {
 		entries, err := s.fs.List(snapshot.Dir)
 		return err == nil && !slices.ContainsFunc(entries, func(e fsys.Entry) bool { return dir+e.Name == d.File })
 	case cold.IsSnapshot(d.File):
-		m := s.coordinator.Mover()
+		m := s.mover
 		return m != nil && m.Bucket.Head.State().Replaced(d.File)
 	case id == 0:
 		return false
 	case dir == "journal/":
-		for f := range s.FilesAfter(id - 1) {
-			return f.ID != id
-		}
+		return !slices.ContainsFunc(s.journal.Files(), func(f *journal.File) bool { return f.ID == id })
+	}
+	var p PackInfo
+	s.ledger.Read(func(c *catalog.Catalog) { p, _ = packWithoutRuns(c, id) })
+	switch {
+	case p.ID != id, p.LiveBytes == 0:
 		return true
+	case d.File == p.Path:
+		return !p.Local || s.locator.Warm.Settled(id)
+	case d.File == p.Key:
+		return s.locator.Cold != nil && s.locator.Cold.Settled(id)
 	}
-	for p := range s.PacksAfter(id - 1) {
-		switch {
-		case p.ID != id, p.LiveBytes == 0:
-			return true
-		case d.File == p.Path:
-			return !p.Local || s.locator.Warm.Settled(id)
-		case d.File == p.Key:
-			return s.locator.Cold != nil && s.locator.Cold.Settled(id)
-		}
-		return true // it is another object
-	}
-	return true
+	return true // it is another object
 }
 
 // idIn is the id in the name of a hot file, a pack or an object, 0 if there is none.

@@ -53,7 +53,7 @@ type HydrateOptions struct {
 //   - ErrCorrupt if an object differs from what was uploaded in more than one byte.
 //   - ErrInvalid if the store has no bucket, HotOnly is set, or the range ends before it begins.
 func (st *Stream) TryHydrate(o HydrateOptions) error {
-	st, err := st.leading()
+	st, err := st.tryLeader()
 	if err != nil {
 		return err
 	}
@@ -67,25 +67,25 @@ func (st *Stream) TryHydrate(o HydrateOptions) error {
 // Hydrate is like [Stream.TryHydrate] but waits until the packs have arrived. If ctx ends, the request is withdrawn,
 // unless a TryHydrate or another Hydrate has requested the same range. Packs that have arrived stay.
 func (st *Stream) Hydrate(ctx context.Context, o HydrateOptions) error {
-	if err := streamInTurn(ctx, &st); err != nil {
+	st, s, err := st.leader(ctx)
+	if err != nil {
 		return err
 	}
 	var harmed error
 	if o.Verify {
-		var err error
 		if harmed, err = st.verifyHere(ctx, o); err != nil {
 			return err
 		}
 	}
 	w, err := st.wish(o, true)
 	if w != nil {
-		err = awaitWish(ctx, st.store, w, o.Progress)
+		err = awaitWish(ctx, s, w, o.Progress)
 	}
 	return cmp.Or(err, harmed)
 }
 
 // awaitWish waits until the packs of a held wish have arrived, and withdraws the wish. progress may be nil.
-func awaitWish(ctx context.Context, s *Store, w *mover.Wish, progress func(done, total int64)) error {
+func awaitWish(ctx context.Context, s *writer, w *mover.Wish, progress func(done, total int64)) error {
 	defer w.Withdraw()
 	came := s.coordinator.Mover().Came()
 	for {
@@ -114,7 +114,7 @@ func awaitWish(ctx context.Context, s *Store, w *mover.Wish, progress func(done,
 
 // wish asks the mover for the packs that o selects. It returns a nil Wish if the result is already known.
 func (st *Stream) wish(o HydrateOptions, hold bool) (*mover.Wish, error) {
-	s := st.store
+	s := st.store.writer
 	if err := s.use(context.Background()); err != nil {
 		return nil, err
 	}
@@ -153,7 +153,7 @@ const packBlock = 4 << 10
 // missing. A damaged pack whose hot file still exists is cut again. All other damaged packs are reported in harmed, and
 // so are records that no copy has.
 func (st *Stream) verifyHere(ctx context.Context, o HydrateOptions) (harmed, err error) {
-	s := st.store
+	s := st.store.writer
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
@@ -184,14 +184,14 @@ func (st *Stream) verifyHere(ctx context.Context, o HydrateOptions) (harmed, err
 			harmed = errors.Join(harmed, fmt.Errorf("%w; the bucket does not have this pack yet", translate(err)))
 		}
 	}
-	missing := slices.DeleteFunc(s.Missing(), func(m MissingRecords) bool {
+	missing := slices.DeleteFunc(missingIn(s.ledger), func(m MissingRecords) bool {
 		return m.ID != st.lane.Ordinal || m.Last < o.From || o.To != 0 && m.First > o.To
 	})
 	return errors.Join(harmed, missingError(missing)), nil
 }
 
 // isOnlyCopy reports whether a pack that is needed is neither in the bucket nor in the hot file that it was cut from.
-func isOnlyCopy(s *Store, pack uint64) (only bool) {
+func isOnlyCopy(s *writer, pack uint64) (only bool) {
 	s.ledger.Read(func(c *catalog.Catalog) {
 		f, _ := c.PackFile(pack)
 		hot, _ := c.File(f.File)
@@ -203,7 +203,7 @@ func isOnlyCopy(s *Store, pack uint64) (only bool) {
 // missing finds the packs of a range that are only in the bucket, or damaged on the disk. It returns ErrFull if the
 // packs of the range cannot all be on the disk at once.
 func (st *Stream) missing(o HydrateOptions) (missing, error) {
-	s := st.store
+	s := st.store.writer
 	found := missing{sizes: map[uint64]int64{}}
 	var gone bool
 	var all int64
@@ -248,7 +248,7 @@ func packsOf(c *catalog.Catalog, ordinal uint32, from, to Seq) (packs []uint64, 
 }
 
 // notHydrated converts the error of a hydration to a public one.
-func (s *Store) notHydrated(err error) error {
+func (s *writer) notHydrated(err error) error {
 	if act := s.coordinator.LastError(coordinator.Activate); act != nil && errors.Is(err, fsys.ErrNoSpace) {
 		return s.full(act) // the hot files have no room for the first decision of this life
 	}
@@ -295,13 +295,14 @@ type KeptPack struct {
 // the bucket cannot be checked, and ErrInvalid if the store has no bucket, HotOnly is set, or the range ends before it
 // begins.
 func (st *Stream) Evict(ctx context.Context, o EvictOptions) (*EvictReport, error) {
-	if err := streamInTurn(ctx, &st); err != nil {
+	st, s, err := st.leader(ctx)
+	if err != nil {
 		return nil, err
 	}
 	if o.To != 0 && o.From > o.To {
 		return nil, invalidf("EvictOptions ends with record %d, before it begins with %d", o.To, o.From)
 	}
-	return st.store.evict(ctx, func(c *catalog.Catalog) ([]uint64, error) {
+	return s.evict(ctx, func(c *catalog.Catalog) ([]uint64, error) {
 		packs, known := packsOf(c, st.lane.Ordinal, o.From, o.To)
 		if !known {
 			return nil, fmt.Errorf("%w: stream %q has been deleted", ErrNotFound, st.name)
@@ -312,10 +313,11 @@ func (st *Stream) Evict(ctx context.Context, o EvictOptions) (*EvictReport, erro
 
 // Evict is like [Stream.Evict] for all packs.
 func (s *Store) Evict(ctx context.Context) (*EvictReport, error) {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return nil, err
 	}
-	return s.evict(ctx, func(c *catalog.Catalog) (packs []uint64, _ error) {
+	return wr.evict(ctx, func(c *catalog.Catalog) (packs []uint64, _ error) {
 		for p := range c.Stored() {
 			packs = append(packs, p.Pack)
 		}
@@ -324,7 +326,7 @@ func (s *Store) Evict(ctx context.Context) (*EvictReport, error) {
 }
 
 // evict evicts the packs selected by the function which, if they are on the disk.
-func (s *Store) evict(ctx context.Context, which func(*catalog.Catalog) ([]uint64, error)) (*EvictReport, error) {
+func (s *writer) evict(ctx context.Context, which func(*catalog.Catalog) ([]uint64, error)) (*EvictReport, error) {
 	if s.coordinator.Mover() == nil {
 		return nil, invalidf("nothing can be evicted: the store was opened without Options.Cold, or with HotOnly")
 	}
@@ -363,7 +365,7 @@ func (s *Store) evict(ctx context.Context, which func(*catalog.Catalog) ([]uint6
 }
 
 // evicted asks the mover to evict the packs, and waits until all that may be evicted have been removed.
-func (s *Store) evicted(ctx context.Context, packs []uint64) error {
+func (s *writer) evicted(ctx context.Context, packs []uint64) error {
 	defer s.coordinator.Hurry()()
 	m := s.coordinator.Mover()
 	var e *mover.Eviction

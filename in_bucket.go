@@ -23,19 +23,25 @@ import (
 // ErrFenced, ErrReadOnly, ErrClosed, or ErrCorrupt if the record was damaged before it reached the bucket. WaitInBucket
 // returns ErrInvalid if the store has no bucket, or no such record has been accepted.
 func (st *Stream) WaitInBucket(ctx context.Context, seq Seq) error {
-	if st = st.present(); st.store.follower != nil {
-		if err := st.WaitDurable(ctx, seq); err != nil || !st.store.follower.emptied() {
-			return err // a follower knows only of records that the bucket has had
-		}
-		return &UnsettledError{First: seq, Last: seq, Err: errEmptied}
+	st = st.current()
+	return st.store.role.waitInBucket(ctx, st, seq)
+}
+
+func (f *follower) waitInBucket(ctx context.Context, st *Stream, seq Seq) error {
+	if err := st.WaitDurable(ctx, seq); err != nil || !f.emptied() {
+		return err // a follower knows only of records that the bucket has had
 	}
-	if st.store.uploads == nil {
+	return &UnsettledError{First: seq, Last: seq, Err: errEmptied}
+}
+
+func (s *writer) waitInBucket(ctx context.Context, st *Stream, seq Seq) error {
+	if s.uploads == nil {
 		return errNoBucket("WaitInBucket")
 	}
 	if err := st.WaitDurable(ctx, seq); err != nil {
 		return err
 	}
-	u, r := st.store.uploads, catalog.Range{Ordinal: st.lane.Ordinal, First: uint64(seq), Last: uint64(seq)}
+	u, r := s.uploads, catalog.Range{Ordinal: st.lane.Ordinal, First: uint64(seq), Last: uint64(seq)}
 	if err := u.waitFrom(ctx, r, func() uint64 { return min(r.First, u.mover.Pending(r.Ordinal)) }); err != nil {
 		return &UnsettledError{First: seq, Last: seq, Durable: true, Err: err}
 	}
@@ -46,17 +52,20 @@ func (st *Stream) WaitInBucket(ctx context.Context, seq Seq) error {
 // once the bucket is found to have been emptied. The first call after Open reads the bucket, and fails with
 // ErrUnavailable if it does not respond. InBucket returns ErrInvalid if the store has no bucket.
 func (st *Stream) InBucket(ctx context.Context) (Seq, error) {
-	if st = st.present(); st.store.follower != nil {
-		if st.store.follower.emptied() {
-			return 0, nil
-		}
-		return Seq(st.lane.Durable()), nil
-	}
-	u := st.store.uploads
-	if err := u.look(ctx, "InBucket"); err != nil {
+	st = st.current()
+	if err := st.store.role.learnBucket(ctx); err != nil {
 		return 0, err
 	}
-	return Seq(u.mover.NewestInBucket(st.lane.Ordinal)), nil
+	return st.store.role.newestInBucket(st.lane), nil
+}
+
+func (s *writer) newestInBucket(l *journal.Lane) Seq { return Seq(s.mover.NewestInBucket(l.Ordinal)) }
+
+func (f *follower) newestInBucket(l *journal.Lane) Seq {
+	if f.emptied() {
+		return 0
+	}
+	return Seq(l.Durable())
 }
 
 var errEmptied = fmt.Errorf("%w: it was emptied, or is not mounted", ErrUnavailable)
@@ -75,7 +84,7 @@ func errNoBucket(needs string) error {
 func (u *uploads) checkAck(ack Ack) error {
 	switch {
 	case ack > AckBucket:
-		return invalidf("acknowledgement level %d", ack)
+		return errAckLevel(ack)
 	case ack != AckBucket:
 		return nil
 	case u == nil:
@@ -84,13 +93,14 @@ func (u *uploads) checkAck(ack Ack) error {
 	return translate(u.mover.Fenced())
 }
 
-// look returns when the store knows what the bucket has. needs names the call or the option, for a store without one.
-func (u *uploads) look(ctx context.Context, needs string) error {
-	if u == nil {
-		return errNoBucket(needs)
+func errAckLevel(ack Ack) error { return invalidf("acknowledgement level %d", ack) }
+
+func (s *writer) learnBucket(ctx context.Context) error {
+	if s.uploads == nil {
+		return errNoBucket("InBucket")
 	}
-	err := u.mover.LookAll(ctx)
-	return cmp.Or(u.store.use(ctx), translate(err))
+	err := s.mover.LookAll(ctx)
+	return cmp.Or(s.use(ctx), translate(err))
 }
 
 // await returns when no takeover can take back the durable records first to last of a stream.
@@ -145,7 +155,7 @@ func (u *uploads) hopeless() error {
 // leftBehind says why an upload that has succeeded did not bring records into the bucket. passed has the errors of the
 // files and packs that it skipped.
 func (u *uploads) leftBehind(r catalog.Range, passed []error) error {
-	for _, m := range u.store.Missing() {
+	for _, m := range missingIn(u.store.ledger) {
 		if m.ID == r.Ordinal && uint64(m.First) <= r.Last && r.First <= uint64(m.Last) {
 			m.GivenUp = false
 			return missingError([]MissingRecords{m})

@@ -117,9 +117,8 @@ const keptRecordBytes = 256
 
 // survey reads the old store, and writes into the note how it differs from the winner.
 func (k *keeping) survey(ctx context.Context) error {
-	v := &View{fs: k.fs, fetches: newFetchPool(maxFetches, maxRemoteFetches), opts: *k.opts}
-	v.events = newEventFeed(&Options{Now: k.opts.Now})
-	l, err := load(ctx, source{fs: k.fs, packs: k.fs}, &v.opts, loadToView, v.events)
+	v := &View{fs: k.fs, opts: *k.opts}
+	l, err := load(ctx, source{fs: k.fs, packs: k.fs}, &v.opts, loadToView, newEventFeed(&Options{Now: k.opts.Now}))
 	if err != nil {
 		if err = openError(".", err); errors.Is(err, ErrCorrupt) {
 			k.note.Problem, err = "the store cannot be read", nil

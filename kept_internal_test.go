@@ -87,7 +87,7 @@ func (m *machine) history() winner {
 	m.must(err)
 	w := winner{store: v.store, name: "taker"}
 	m.must(v.Close())
-	m.ledger.Read(func(c *catalog.Catalog) { w.catalog = c.Clone() })
+	m.instance().ledger.Read(func(c *catalog.Catalog) { w.catalog = c.Clone() })
 	return w
 }
 

@@ -22,7 +22,7 @@ func (s *Store) Streams() iter.Seq2[string, StreamInfo] { return s.StreamsAfter(
 // it to show a list page by page.
 func (s *Store) StreamsAfter(name string) iter.Seq2[string, StreamInfo] {
 	return func(yield func(string, StreamInfo) bool) {
-		s := present(s)
+		s := s.instance()
 		var names []catalog.Named
 		s.ledger.Read(func(c *catalog.Catalog) { names = c.NamesAfter(name) })
 		for _, n := range names {
@@ -41,7 +41,7 @@ func (s *Store) StreamsAfter(name string) iter.Seq2[string, StreamInfo] {
 // StreamNames returns the names of the streams that begin with prefix, sorted. Unlike Streams, it gathers no other
 // information about them.
 func (s *Store) StreamNames(prefix string) (names []string) {
-	present(s).ledger.Read(func(c *catalog.Catalog) {
+	s.instance().ledger.Read(func(c *catalog.Catalog) {
 		for st := range c.Unsorted() {
 			if strings.HasPrefix(st.Name, prefix) {
 				names = append(names, st.Name)
@@ -57,7 +57,7 @@ func (s *Store) StreamNames(prefix string) (names []string) {
 // information for one stream.
 func (s *Store) FilesAfter(id uint64) iter.Seq[FileInfo] {
 	return func(yield func(FileInfo) bool) {
-		for _, f := range present(s).journal.Files() {
+		for _, f := range s.instance().journal.Files() {
 			if f.ID <= id {
 				continue
 			}
@@ -76,7 +76,7 @@ func (s *Store) FilesAfter(id uint64) iter.Seq[FileInfo] {
 // Packs, it examines one pack at a time, and leaves out which records they hold. Use it to show a list page by page.
 func (s *Store) PacksAfter(id uint64) iter.Seq[PackInfo] {
 	return func(yield func(PackInfo) bool) {
-		s := present(s)
+		s := s.instance()
 		var ids []uint64
 		s.ledger.Read(func(c *catalog.Catalog) { ids = c.PackIDsAfter(id) })
 		for _, id := range ids {

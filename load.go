@@ -39,6 +39,8 @@ type readState struct {
 	snapshots []snapshot.File
 	store     [16]byte
 	report    Recovery
+	events    *eventFeed
+	fetches   *fetchPool
 }
 
 // loadMode is the purpose for which a directory is read.
@@ -119,6 +121,7 @@ func load(ctx context.Context, from source, opts *Options, mode loadMode, events
 		}
 	}
 	l := &readState{ledger: ledger, snapshots: snapshots, store: found.Store, clean: found.Clean}
+	l.events, l.fetches = events, newFetchPool()
 	strays, err := l.openTiers(from.packs, cat, opts, mode, events)
 	if err != nil {
 		return nil, errors.Join(err, rec.Close())
@@ -386,10 +389,10 @@ var fileStates = map[read.FileState]FileState{
 }
 
 // describeFiles lists the hot files and their runs.
-func describeFiles(j *journal.Journal, ledger *ledger.Ledger) []FileInfo {
+func (l *readState) describeFiles() []FileInfo {
 	var states []catalog.StreamState
-	ledger.Read(func(c *catalog.Catalog) { states = slices.Collect(c.Streams()) })
-	files := j.Files()
+	l.ledger.Read(func(c *catalog.Catalog) { states = slices.Collect(c.Streams()) })
+	j, files := l.journal, l.journal.Files()
 	infos := make([]FileInfo, len(files))
 	at := make(map[*read.File]int, len(files))
 	for i, f := range files {

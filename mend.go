@@ -54,13 +54,14 @@ type MendReport struct {
 // If the store refuses the bucket, no object counts as lost. Mend then replaces the files on the disk and returns the
 // error of [Store.Upload]: ErrFenced, or a *MissingError for an incomplete copy of the bucket.
 func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendReport, error) {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return nil, err
 	}
 	if backup != nil && backup.End().Store != s.End().Store {
 		return nil, invalidf("this is a backup of another store")
 	}
-	if s.journal.OpenHolds() || s.journal.Sealer.Rolled() != nil {
+	if wr.journal.OpenHolds() || wr.journal.Sealer.Rolled() != nil {
 		if err := s.Seal(ctx); err != nil { // a damaged record in the open file is missing only behind that
 			return nil, err
 		}
@@ -70,15 +71,15 @@ func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendR
 		return nil, err
 	}
 	report := &MendReport{}
-	if err := s.mendFiles(ctx, found.Damage, backup, report); err != nil {
+	if err := wr.mendFiles(ctx, found.Damage, backup, report); err != nil {
 		return report, err
 	}
-	if err := s.tryObjects(found.Damage, report.Damaged); err != nil {
+	if err := wr.tryObjects(found.Damage, report.Damaged); err != nil {
 		return report, err
 	}
-	objects, err := s.refill(ctx, backup, report)
-	if m := s.coordinator.Mover(); err == nil && m != nil && backup != nil && (len(found.Damage) > 0 || report.Found > 0 || !s.cold.Whole()) {
-		report.UploadErr = s.uploadMended(ctx, objects)
+	objects, err := wr.refill(ctx, backup, report)
+	if m := wr.coordinator.Mover(); err == nil && m != nil && backup != nil && (len(found.Damage) > 0 || report.Found > 0 || !wr.cold.Whole()) {
+		report.UploadErr = wr.uploadMended(ctx, objects)
 	}
 	known := s.Damaged()
 	report.Damaged = slices.DeleteFunc(report.Damaged, func(file string) bool {
@@ -90,20 +91,20 @@ func (s *Store) Mend(ctx context.Context, backup *View, o VerifyOptions) (*MendR
 		}
 		return !left
 	})
-	s.ledger.Read(func(c *catalog.Catalog) { // a verification of the disk alone does not name absent objects
-		for _, pack := range s.coordinator.OnlyDamaged(c) {
+	wr.ledger.Read(func(c *catalog.Catalog) { // a verification of the disk alone does not name absent objects
+		for _, pack := range wr.coordinator.OnlyDamaged(c) {
 			f, _ := c.PackFile(pack)
 			if key := cold.Key(f.Claim, pack); objects && !slices.Contains(report.Damaged, key) {
 				report.Damaged = append(report.Damaged, key)
 			}
 		}
 	})
-	return report, cmp.Or(err, s.refusal(s.journal.Err()))
+	return report, cmp.Or(err, wr.refusal(wr.journal.Err()))
 }
 
 // mendFiles replaces the damaged files of which the backup has an intact copy.
-func (s *Store) mendFiles(ctx context.Context, found []Damage, backup *View, report *MendReport) error {
-	for _, m := range s.Missing() {
+func (s *writer) mendFiles(ctx context.Context, found []Damage, backup *View, report *MendReport) error {
+	for _, m := range missingIn(s.ledger) {
 		if m.GivenUp && m.File != "" && backup != nil {
 			s.coordinator.Harmed(idIn(m.File)) // its damage would count again when the records are back
 		}
@@ -145,7 +146,7 @@ func (s *Store) mendFiles(ctx context.Context, found []Damage, backup *View, rep
 
 // tryObjects reads the records that are damaged in packs on the disk. That shows whether the objects of these packs
 // are damaged too.
-func (s *Store) tryObjects(found []Damage, files []string) error {
+func (s *writer) tryObjects(found []Damage, files []string) error {
 	for _, d := range found {
 		var st catalog.StreamState
 		s.ledger.Read(func(c *catalog.Catalog) { st, _ = c.ByName(d.Stream) })
@@ -163,7 +164,7 @@ func (s *Store) tryObjects(found []Damage, files []string) error {
 
 // refill has packs made again from the mended files and from the records of the backup. It reports whether the bucket
 // is there.
-func (s *Store) refill(ctx context.Context, backup *View, report *MendReport) (objects bool, err error) {
+func (s *writer) refill(ctx context.Context, backup *View, report *MendReport) (objects bool, err error) {
 	defer s.coordinator.Looked()
 	if err := s.cutMended(ctx, nil, false); err != nil {
 		return false, err
@@ -182,7 +183,7 @@ func (s *Store) refill(ctx context.Context, backup *View, report *MendReport) (o
 }
 
 // uploadMended returns when the bucket has all packs and knows of them, or with what keeps it from that.
-func (s *Store) uploadMended(ctx context.Context, there bool) error {
+func (s *writer) uploadMended(ctx context.Context, there bool) error {
 	if !there {
 		return fmt.Errorf("%w: the bucket does not respond, or has no data of this store", ErrUnavailable)
 	}
@@ -195,7 +196,7 @@ func (s *Store) uploadMended(ctx context.Context, there bool) error {
 }
 
 // lookIntoBucket finds objects that are gone, repairs damaged ones if it can, and reports whether the bucket is there.
-func (s *Store) lookIntoBucket(ctx context.Context) (there bool, err error) {
+func (s *writer) lookIntoBucket(ctx context.Context) (there bool, err error) {
 	m := s.coordinator.Mover()
 	if m == nil {
 		return false, nil
@@ -221,7 +222,7 @@ func (s *Store) lookIntoBucket(ctx context.Context) (there bool, err error) {
 
 // fetchDamaged tries to hydrate each pack whose only copy is a damaged object, except the missing objects. Hydrating
 // undoes the change of a single byte. After an error no object may count as lost, because all its records may be saved.
-func fetchDamaged(ctx context.Context, s *Store, missing []cold.Missing) error {
+func fetchDamaged(ctx context.Context, s *writer, missing []cold.Missing) error {
 	sizes := map[uint64]int64{}
 	s.ledger.Read(func(c *catalog.Catalog) {
 		for _, pack := range s.coordinator.OnlyDamaged(c) {
@@ -242,8 +243,8 @@ func fetchDamaged(ctx context.Context, s *Store, missing []cold.Missing) error {
 }
 
 // lacks counts the records that are missing. With objects it adds those of packs of which each copy is damaged.
-func (s *Store) lacks(objects bool) (n uint64) {
-	for _, m := range s.Missing() {
+func (s *writer) lacks(objects bool) (n uint64) {
+	for _, m := range missingIn(s.ledger) {
 		n += uint64(m.Last + 1 - m.First)
 	}
 	if !objects {
@@ -262,7 +263,7 @@ func (s *Store) lacks(objects bool) (n uint64) {
 // copiesIn returns a source that takes missing records from a backup, if they are the same records. They are the same
 // if both stores know the numbered life that appended them. For records from before lives had numbers, the next
 // record has to be the same in both stores. Two copies share all records before the place where they parted.
-func (s *Store) copiesIn(backup *View) coordinator.Source {
+func (s *writer) copiesIn(backup *View) coordinator.Source {
 	if backup == nil {
 		return s.putBack()
 	}
@@ -286,7 +287,7 @@ func (s *Store) copiesIn(backup *View) coordinator.Source {
 
 // putBack returns a source without records if a restore has missed an object, and else nil. Any source has the packs
 // read again that lack records. That finds an object which was put back.
-func (s *Store) putBack() (from coordinator.Source) {
+func (s *writer) putBack() (from coordinator.Source) {
 	s.ledger.Read(func(c *catalog.Catalog) {
 		if s.cold != nil && c.AnyGone() {
 			from = func(uint32, uint64, uint64, func(segment.Record, uint64) error) error { return nil }
@@ -344,7 +345,7 @@ func eachRecord(j *journal.Journal, l *journal.Lane, first, last uint64, each fu
 
 // mend replaces one file. The error is fs.ErrNotExist if the backup has no such file, or if the file cannot be
 // replaced.
-func (s *Store) mend(ctx context.Context, name string, backup *View) error {
+func (s *writer) mend(ctx context.Context, name string, backup *View) error {
 	id := idIn(name)
 	var file catalog.FileState
 	var pack catalog.PackFile
@@ -370,7 +371,7 @@ func (s *Store) mend(ctx context.Context, name string, backup *View) error {
 }
 
 // cutMended returns when packs have what was mended in hot files, and damaged files have gone that nobody needs.
-func (s *Store) cutMended(ctx context.Context, from coordinator.Source, objects bool) error {
+func (s *writer) cutMended(ctx context.Context, from coordinator.Source, objects bool) error {
 	defer s.coordinator.Hurry()()
 	s.journal.GetReady()
 	start := func() { s.coordinator.LookAgain(from, objects) }

@@ -24,7 +24,7 @@ type MissingRecords struct {
 
 // Missing lists the missing records, by stream. It omits damaged records that have an intact copy, and damage that no
 // read has detected yet; Verify finds that.
-func (s *Store) Missing() []MissingRecords { return missingIn(present(s).ledger) }
+func (s *Store) Missing() []MissingRecords { return missingIn(s.instance().ledger) }
 
 // Missing lists the records that are missing, as Store.Missing does.
 func (v *View) Missing() []MissingRecords { return missingIn(v.ledger) }
@@ -70,10 +70,11 @@ func missingAt(cat *catalog.Catalog, ranges []catalog.Range, file string) (missi
 // damaged file may be removed. Reading them still returns ErrCorrupt, unless Mend later finds them in a backup. Records
 // that are not missing are unaffected. Call [Store.Upload] to wait until the change is in the bucket.
 func (s *Store) GiveUp(ctx context.Context, records []MissingRecords) error {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return err
 	}
-	t, err := s.decide(ctx, func(c *catalog.Catalog) (catalog.Decision, error) {
+	t, err := wr.decide(ctx, func(c *catalog.Catalog) (catalog.Decision, error) {
 		open, _ := c.Missing()
 		var given []catalog.Range
 		for _, m := range open {
@@ -94,7 +95,7 @@ func (s *Store) GiveUp(ctx context.Context, records []MissingRecords) error {
 	if err != nil {
 		return err
 	}
-	return s.settled(ctx, t)
+	return wr.settled(ctx, t)
 }
 
 var errNothingMissing = errors.New("none of these records is missing")

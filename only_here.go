@@ -24,7 +24,7 @@ type OnlyHere struct {
 
 // onlyHere adds up the files and packs with records that are in no object, and the space that they take. Its cost does
 // not depend on the number of streams.
-func (s *Store) onlyHere(c *catalog.Catalog, st *Stats) {
+func (s *writer) onlyHere(c *catalog.Catalog, st *Stats) {
 	o, oldest := &st.OnlyHere, int64(0)
 	add := func(records uint64, bytes, sinceMs int64) {
 		sinceMs = s.coordinator.DatedBy(sinceMs)

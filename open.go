@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"sync"
 
 	"github.com/aof2/aof/internal/budget"
 	"github.com/aof2/aof/internal/catalog"
@@ -35,19 +36,21 @@ func Open(ctx context.Context, dir string, opts *Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	var s *Store
-	at := site{fs: o.FS}
-	if err = at.hold(ctx, dir, &o); err == nil && o.Lease > 0 {
-		s, err = newCandidate(dir, &o, at, newEventFeed(&o)).await(ctx)
+	s := newStore(dir, o)
+	var wr *writer
+	if err = s.hold(ctx, dir, &o); err == nil && o.Lease > 0 {
+		wr, err = newCandidate(s).await(ctx)
 	} else if err == nil {
-		s = newStore(dir, &o, at)
-		if err = s.open(ctx); err == nil {
-			unmarkDirectory(s)
+		wr = newWriter(s)
+		if err = wr.open(ctx); err == nil {
+			unmarkDirectory(wr)
 		}
 	}
 	if err != nil {
-		return nil, errors.Join(openError(dir, err), at.giveUp())
+		return nil, errors.Join(openError(dir, err), s.giveUp())
 	}
+	s.stop = wr.shutDown
+	s.current.Store(wr.instance)
 	s.opts.warnOfUnits()
 	return s, nil
 }
@@ -99,18 +102,17 @@ func (at *site) giveUp() error {
 	return errors.Join(errs...)
 }
 
-// newStore returns a store that has not read its directory yet.
-func newStore(dir string, o *Options, at site) *Store {
-	s := &Store{dir: dir, opts: *o, site: at}
-	s.mu.streams = make(map[uint32]*Stream)
+// newStore returns a store that has no instance yet.
+func newStore(dir string, o Options) *Store {
+	s := &Store{dir: dir, opts: o, site: site{fs: o.FS}}
 	s.events = newEventFeed(&s.opts)
-	s.fetches = newFetchPool(maxFetches, maxRemoteFetches)
+	s.close = sync.OnceValue(func() error { return errors.Join(s.stop(), s.giveUp()) })
 	return s
 }
 
 // open reads the directory, and starts the goroutines.
-func (s *Store) open(ctx context.Context) (err error) {
-	lock, note := s.lock, s.note
+func (s *writer) open(ctx context.Context) (err error) {
+	lock, note := s.front.lock, s.front.note
 	guarded := fsys.Guard(s.fs, lock)
 	if s.room, err = budget.New(guarded, s.opts.HotBudget, budget.WhoAsks, ".", journal.Dir, snapshot.Dir); err != nil {
 		return err
@@ -118,37 +120,37 @@ func (s *Store) open(ctx context.Context) (err error) {
 	if s.warmRoom, err = budget.New(guarded, s.opts.WarmBudget, budget.Everybody, warm.Dir); err != nil {
 		return err
 	}
-	l, err := load(ctx, source{fs: s.room, packs: s.warmRoom, lock: lock, note: note}, &s.opts, loadToOpen, s.events)
-	if err != nil {
+	from := source{fs: s.room, packs: s.warmRoom, lock: lock, note: note}
+	if s.readState, err = load(ctx, from, s.opts, loadToOpen, s.front.events); err != nil {
 		return err
 	}
-	s.journal, s.ledger, s.recovery, s.tier, s.cold, s.locator = l.journal, l.ledger, l.report, l.tier, l.cold, l.locator
-	s.unread = unread(s.journal, s.recovery.Damage) // before any hot file is recycled
+	s.unread = unread(s.journal, s.report.Damage) // before any hot file is recycled
 	s.ledger.Read(func(c *catalog.Catalog) { s.inherited = c.LastFile() })
-	bucket := l.uploadBucket(s.room, &s.opts)
+	bucket := s.uploadBucket(s.room, s.opts)
 	s.leading.keep(bucket)
 	s.coordinator = coordinator.New(coordinator.Config{
-		FS: s.room, Journal: s.journal, Ledger: s.ledger, Warm: s.tier, WarmRoom: s.warmRoom, HotOnly: s.opts.HotOnly, Merge: mergeOf(s.opts.FS), SliceHolds: sliceHolds(s.opts.FS), MostUncut: uncutOf(s.opts.FS), LocalAge: s.opts.LocalAge, DeletedAge: s.opts.deletedAge(), Retain: s.opts.retain(), Store: l.store, Snapshots: l.snapshots, Event: s.acted, Yield: yieldsOf(s.fs),
+		FS: s.room, Journal: s.journal, Ledger: s.ledger, Warm: s.tier, WarmRoom: s.warmRoom, HotOnly: s.opts.HotOnly, Merge: mergeOf(s.opts.FS), SliceHolds: sliceHolds(s.opts.FS), MostUncut: uncutOf(s.opts.FS), LocalAge: s.opts.LocalAge, DeletedAge: s.opts.deletedAge(), Retain: s.opts.retain(), Store: s.store, Snapshots: s.snapshots, Event: s.acted, Yield: yieldsOf(s.fs),
 		Bucket: bucket, MoveEvent: s.leading.listener(s.events.mover),
 	})
-	if !s.recovery.Clean && !keepsNames(s.fs) {
-		s.recovery.Notes = append(s.recovery.Notes, noNames)
+	s.snapshots = nil // their catalogs may be large
+	if !s.report.Clean && !keepsNames(s.fs) {
+		s.report.Notes = append(s.report.Notes, noNames)
 	}
 	s.streamed = &streamFeed{journal: s.journal, tell: s.events.emitStream}
 	s.events.aside = func(e Event) { s.streamed.add(journal.Ticket{}, e) }
 	s.journal.WantsFirst(true)
-	s.uploads = newUploads(s)
+	s.uploads, s.mover = newUploads(s), s.coordinator.Mover()
 	s.journal.Start()
 	s.coordinator.Start()
 	s.uploads.start()
 	s.leading.start()
-	for _, d := range s.recovery.Damage {
+	for _, d := range s.report.Damage {
 		s.events.damage(KnownDamage{Damage: d}, s.events.emit)
 	}
-	if !s.recovery.Clean && !s.recovery.Fresh || len(s.recovery.Damage) > 0 {
+	if !s.report.Clean && !s.report.Fresh || len(s.report.Damage) > 0 {
 		s.events.emit(Event{
-			Kind: EventRecovered, Err: s.recovery.ReadOnly,
-			Detail: fmt.Sprintf("end at %s:%d, %d torn bytes, %d damaged ranges", s.recovery.TailFile, s.recovery.TailEnd, s.recovery.Torn, len(s.recovery.Damage)),
+			Kind: EventRecovered, Err: s.report.ReadOnly,
+			Detail: fmt.Sprintf("end at %s:%d, %d torn bytes, %d damaged ranges", s.report.TailFile, s.report.TailEnd, s.report.Torn, len(s.report.Damage)),
 		})
 	}
 	return nil
@@ -161,21 +163,17 @@ func (s *Store) open(ctx context.Context) (err error) {
 // With a Lease, Close first uploads the backlog, for up to another CloseTimeout. If the bucket then has everything,
 // Close releases the lease, and a follower takes over at once (a handover). Otherwise an [EventFailed] reports the
 // reason. Without a Lease, Close uploads only with Options.UploadOnClose.
-func (s *Store) Close() error {
-	s.closeOnce.Do(func() {
-		if s.follower != nil {
-			s.closeErr = s.follower.close()
-			return
-		}
-		s.leading.drain()
-		s.uploads.atClose()
-		s.closeErr = errors.Join(s.close(), s.giveUp())
-	})
-	return s.closeErr
+func (s *Store) Close() error { return s.close() }
+
+// shutDown uploads the backlog if the options ask for that, and closes the writer.
+func (s *writer) shutDown() error {
+	s.leading.drain()
+	s.uploads.atClose()
+	return s.close()
 }
 
 // close ends the goroutines and closes the files. It keeps the lock.
-func (s *Store) close() error {
+func (s *writer) close() error {
 	s.leading.closing()
 	s.mu.Lock()
 	s.mu.closed = true

@@ -91,7 +91,7 @@ func TestAReaderThatLeavesWaitsForNoBucket(t *testing.T) {
 				t.Fatal(err)
 			}
 			for range maxFetches { // others read the local disk
-				s.fetches.local <- struct{}{}
+				s.instance().fetches.local <- struct{}{}
 			}
 			if _, err := r.TryNext(); !errors.Is(err, ErrWouldBlock) {
 				t.Fatal(err)
@@ -100,7 +100,7 @@ func TestAReaderThatLeavesWaitsForNoBucket(t *testing.T) {
 			go func() { left <- leave(r) }()
 			synctest.Wait()
 			for range maxFetches {
-				<-s.fetches.local
+				<-s.instance().fetches.local
 			}
 			if err := <-left; err != nil || time.Since(begin) > 0 {
 				t.Errorf("%s: %v, after %v", what, err, time.Since(begin))
@@ -112,7 +112,7 @@ func TestAReaderThatLeavesWaitsForNoBucket(t *testing.T) {
 
 // InFormerPacks reports whether a pack is not in the bucket yet, and those that it took the place of still are.
 func (s *Store) InFormerPacks(pack uint64) (is bool) {
-	s.ledger.Read(func(c *catalog.Catalog) { is = c.Replaces(pack) })
+	s.instance().ledger.Read(func(c *catalog.Catalog) { is = c.Replaces(pack) })
 	return is
 }
 
@@ -243,14 +243,14 @@ func TestAStreamIsListedOnceItsFirstRecordIsDurable(t *testing.T) {
 		synctest.Wait()
 		must(s.BeginStream(t.Context(), "new", nil, one))
 		var whenDurable bool
-		trim, err := s.decide(t.Context(), func(*catalog.Catalog) (catalog.Decision, error) {
+		trim, err := s.instance().writer.decide(t.Context(), func(*catalog.Catalog) (catalog.Decision, error) {
 			return catalog.Trimmed{Ordinal: old.lane.Ordinal, First: 2}, nil
 		}, ledger.Hooks{Durable: func() { whenDurable = listed() }})
 		must(trim, err)
 
 		before := listed()
 		release()
-		must(trim, s.settled(t.Context(), trim))
+		must(trim, s.instance().settled(t.Context(), trim))
 		if before || !whenDurable {
 			t.Errorf("listed before the sync: %v; when the record is durable: %v", before, whenDurable)
 		}

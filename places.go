@@ -46,9 +46,8 @@ type PlaceInfo struct {
 //
 // Places reads no records, so it shows damage only if the damage has already been found, or if a file is missing.
 func (st *Stream) Places() []PlaceInfo {
-	st = st.present()
-	s := st.store
-	return places(s.journal, s.ledger, s.locator, st.lane, s.events.harmed.of(st.lane.Ordinal))
+	st = st.current()
+	return st.store.places(st.lane, st.store.events.harmed.of(st.lane.Ordinal))
 }
 
 // Places is like [Stream.Places] for a stream of the view. It returns ErrNotFound if there is no such stream.
@@ -58,16 +57,16 @@ func (v *View) Places(name string) ([]PlaceInfo, error) {
 		return nil, err
 	}
 	harm := slices.DeleteFunc(slices.Clone(v.report.Damage), func(d Damage) bool { return d.Stream != name || d.First == 0 })
-	return places(v.journal, v.ledger, v.locator, lane, harm), nil
+	return v.places(lane, harm), nil
 }
 
-func places(j *journal.Journal, l *ledger.Ledger, loc *locator.Locator, lane *journal.Lane, harm []Damage) []PlaceInfo {
+func (l *readState) places(lane *journal.Lane, harm []Damage) []PlaceInfo {
 	for {
-		m := residence{journal: j, lane: lane, harm: harm}
-		_, durable, _ := j.Bounds(lane)
+		m := residence{journal: l.journal, lane: lane, harm: harm}
+		_, durable, _ := l.journal.Bounds(lane)
 		m.runs = lane.Runs()
 		// Look at the packs after the hot files: records that have left the hot files since are in a pack.
-		if !m.look(l, loc) {
+		if !m.look(l.ledger, l.locator) {
 			continue
 		}
 		if m.gone {

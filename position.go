@@ -21,13 +21,12 @@ type Position struct {
 }
 
 // End returns the position after all durable records. A reader that resumes there reads only new records.
-func (s *Store) End() Position {
-	s = present(s)
-	return endOf(s.journal, s.ledger)
-}
+func (s *Store) End() Position { return s.instance().end() }
 
 // End returns the position after all records of the view.
-func (v *View) End() Position { return endOf(v.journal, v.ledger) }
+func (v *View) End() Position { return v.end() }
+
+func (l *readState) end() Position { return endOf(l.journal, l.ledger) }
 
 func endOf(j *journal.Journal, known *ledger.Ledger) Position {
 	return positionAt(j.Identity(j.Lane(0), "", 0), j.Order.Placed(), &epochs{ledger: known})

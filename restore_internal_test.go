@@ -73,7 +73,7 @@ func lose(t *testing.T, packs int, inline bool) *lost {
 			t.Fatal(err)
 		}
 	}
-	l.epoch = s.journal.Epoch()
+	l.epoch = s.instance().journal.Epoch()
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

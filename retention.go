@@ -128,11 +128,11 @@ type RetentionHeld struct {
 
 // PlanRetention reports which records would be trimmed now. It changes nothing and reads no records.
 func (s *Store) PlanRetention(ctx context.Context) (RetentionPlan, error) {
-	s = present(s)
-	if err := s.use(ctx); err != nil || s.follower != nil {
+	in := s.instance()
+	if err := in.use(ctx); err != nil || in.writer == nil {
 		return RetentionPlan{}, err
 	}
-	return retentionPlan(s.opts.Now(), s.coordinator.Retention().Plan(false), s.opts.RetentionShare), nil
+	return retentionPlan(s.opts.Now(), in.writer.coordinator.Retention().Plan(false), s.opts.RetentionShare), nil
 }
 
 // RetentionRun configures a call of RunRetention.
@@ -147,14 +147,15 @@ type RetentionRun struct {
 // unless the run is Confirmed. RunRetention does not seal the open journal file. With an *UnsettledError, the trims
 // that are returned were accepted, but the wait for their durability ended early.
 func (s *Store) RunRetention(ctx context.Context, r RetentionRun) (RetentionPlan, error) {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return RetentionPlan{}, err
 	}
-	now := s.opts.Now()
-	done, err := s.coordinator.Retention().Expire(r.Confirmed, func(build func(*catalog.Catalog) (catalog.Decision, error), h ledger.Hooks) (journal.Ticket, error) {
-		return s.decide(ctx, build, h)
-	}, func(t journal.Ticket) error { return s.settled(ctx, t) })
-	return retentionPlan(now, done, s.opts.RetentionShare), translate(err)
+	now := wr.opts.Now()
+	done, err := wr.coordinator.Retention().Expire(r.Confirmed, func(build func(*catalog.Catalog) (catalog.Decision, error), h ledger.Hooks) (journal.Ticket, error) {
+		return wr.decide(ctx, build, h)
+	}, func(t journal.Ticket) error { return wr.settled(ctx, t) })
+	return retentionPlan(now, done, wr.opts.RetentionShare), translate(err)
 }
 
 // PlanRetention reports which records a store would trim if it were opened now with the view's options and their clock.
@@ -257,10 +258,10 @@ func heldOf(r *retention.Plan, share float64) *RetentionHeld {
 // than Options.RetentionShare allows, they are held: see RetentionHeld. The limits are stored with the stream, and a
 // restore recovers them.
 func (st *Stream) SetRetention(ctx context.Context, r *Retention) error {
-	if err := streamInTurn(ctx, &st); err != nil {
+	st, s, err := st.leader(ctx)
+	if err != nil {
 		return err
 	}
-	s := st.store
 	d := catalog.Limited{Ordinal: st.lane.Ordinal}
 	if r != nil {
 		if err := r.check("Retention"); err != nil {
@@ -296,7 +297,7 @@ var errSetAlready = errors.New("set already")
 
 // Retention returns the limits that apply to the stream, and whether they are its own.
 func (st *Stream) Retention() (r Retention, own bool) {
-	st = st.present()
+	st = st.current()
 	return retentionIn(st.store.ledger, st.lane.Ordinal, st.store.opts.Retention)
 }
 
@@ -329,7 +330,7 @@ func (o *Options) retain() retention.Config {
 }
 
 // retained fills in the retention fields of st: the records that limits have trimmed, and those that are held.
-func retained(s *Store, st *Stats) {
+func retained(s *writer, st *Stats) {
 	expired, held := s.coordinator.Retention().Retained()
 	st.Expired, st.ExpiredBytes = expired.Records, expired.Bytes
 	if held != nil {

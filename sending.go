@@ -29,9 +29,9 @@ type Sending struct {
 
 // Sending returns the store's store-and-forward state.
 func (s *Store) Sending() *Sending {
-	life := present(s)
-	log := unsent.Log{Journal: life.journal, Ledger: life.ledger}
-	return &Sending{files: unsent.Files{FS: s.fs}, log: log, now: life.opts.Now}
+	in := s.instance()
+	log := unsent.Log{Journal: in.journal, Ledger: in.ledger}
+	return &Sending{files: unsent.Files{FS: s.fs}, log: log, now: s.opts.Now}
 }
 
 // Sending is like [Store.Sending] for the view's directory, whether or not a program has the store open. It is the only

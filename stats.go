@@ -10,10 +10,9 @@ import (
 )
 
 // Stats returns the counters since Open and the current sizes.
-func (s *Store) Stats() Stats {
-	if s = present(s); s.follower != nil {
-		return s.follower.stats(s)
-	}
+func (s *Store) Stats() Stats { return s.instance().role.stats() }
+
+func (s *writer) stats() Stats {
 	j := s.journal.Stats()
 	st := Stats{
 		Files: j.Files, FileBytes: j.FileBytes, Appends: j.Appends, Records: j.Records, Bytes: j.Bytes,
@@ -67,8 +66,8 @@ func (s *Store) Stats() Stats {
 // of that file system. As for df, space that is reserved for root is excluded from both.
 func (s *Store) DiskSpace() (free, total int64, err error) {
 	usage := s.fs.Usage
-	if life := present(s); life.room != nil {
-		usage = life.room.Usage
+	if wr := s.instance().writer; wr != nil {
+		usage = wr.room.Usage
 	}
 	u, err := usage()
 	return u.Free, u.Total - u.Reserved, err

@@ -5,20 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/aof2/aof/internal/budget"
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/coordinator"
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/ledger"
-	"github.com/aof2/aof/internal/locator"
 	"github.com/aof2/aof/internal/memory"
-	"github.com/aof2/aof/internal/metric"
-	"github.com/aof2/aof/internal/tier/cold"
-	"github.com/aof2/aof/internal/tier/warm"
 )
 
 // The most goroutines that read the disk for TryNext at once, and the most that read from a bucket.
@@ -29,44 +24,24 @@ const (
 
 // Store is an open directory of streams. It is safe for concurrent use by multiple goroutines.
 type Store struct {
-	dir  string
-	opts Options
+	current atomic.Pointer[instance] // replaced only by the follower
+	dir     string
+	opts    Options
 	site
-	room        *budget.Disk // fs, counting the space of all files but packs
-	warmRoom    *budget.Disk // fs, counting the space of packs
-	journal     *journal.Journal
-	ledger      *ledger.Ledger
-	tier        *warm.Tier
-	cold        *cold.Tier // nil without a bucket
-	locator     *locator.Locator
-	coordinator *coordinator.Coordinator
-	uploads     *uploads // nil if nothing is uploaded
-	leading     *leading // nil without a lease
-	recovery    Recovery
-	unread      []string // hot files in which Open met damage and that the journal does not know
-	inherited   uint64   // the newest hot file that was sealed before Open
-	events      *eventFeed
-	streamed    *streamFeed
-	fetches     *fetchPool
-	appendTime  metric.Histogram
-	follower    *follower // set in the store from OpenOrFollow, and in its lives that follow
-	view        *View     // of a life that follows
+	events   *eventFeed
+	follower *follower // nil unless the store is from OpenOrFollow; it stays after a promotion
 
-	closeOnce sync.Once
-	closeErr  error
-
-	mu struct {
-		sync.Mutex
-		streams map[uint32]*Stream // handles that were given out, by ordinal
-		closed  bool
-	}
+	stop  func() error // ends the goroutines and closes the files, but keeps the lock
+	close func() error // calls stop and releases the lock, once
 }
 
 // OpenStream returns the handle of a stream, and creates the stream first if it does not exist. The
 // options apply only to a new stream; an existing one stays as it is.
 func (s *Store) OpenStream(ctx context.Context, name string, o *StreamOptions) (*Stream, error) {
 	if s.follower != nil {
-		return s.follower.openStream(ctx, name, o)
+		if st, err := s.follower.awaitStream(ctx, name, o); st != nil || err != nil {
+			return st, err
+		}
 	}
 	for {
 		st, err := s.Stream(ctx, name)
@@ -83,9 +58,10 @@ func (s *Store) OpenStream(ctx context.Context, name string, o *StreamOptions) (
 // Stream returns the handle of a stream, which is always the same one. It returns ErrNotFound if there is no stream of
 // that name.
 func (s *Store) Stream(ctx context.Context, name string) (*Stream, error) {
-	if f := s.follower; f != nil && s == f.front {
-		return onLife(ctx, f, func(life *Store) (*Stream, error) { return life.Stream(ctx, name) })
-	}
+	return onInstance(ctx, s, func(in *instance) (*Stream, error) { return in.stream(ctx, name) })
+}
+
+func (s *instance) stream(ctx context.Context, name string) (*Stream, error) {
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
@@ -111,7 +87,7 @@ func (s *Store) Stream(ctx context.Context, name string) (*Stream, error) {
 }
 
 // handle returns the handle of a stream, made on first use.
-func (s *Store) handle(state catalog.StreamState) *Stream {
+func (s *instance) handle(state catalog.StreamState) *Stream {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if st := s.mu.streams[state.Ordinal]; st != nil {
@@ -127,7 +103,7 @@ func (s *Store) handle(state catalog.StreamState) *Stream {
 }
 
 // handleOf returns the handle of a stream, or nil if it has been deleted.
-func (s *Store) handleOf(ordinal uint32) *Stream {
+func (s *instance) handleOf(ordinal uint32) *Stream {
 	s.mu.Lock()
 	st := s.mu.streams[ordinal]
 	s.mu.Unlock()
@@ -155,14 +131,15 @@ func (st *Stream) keep() {
 // the same name is a different one. Disk space is freed when the journal files and packs with its records are removed
 // or rewritten.
 func (s *Store) DeleteStream(ctx context.Context, name string) error {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return err
 	}
-	return s.delete(ctx, name, func(c *catalog.Catalog) (catalog.StreamState, bool) { return c.ByName(name) })
+	return wr.delete(ctx, name, func(c *catalog.Catalog) (catalog.StreamState, bool) { return c.ByName(name) })
 }
 
 // deleteExactly deletes the stream with that ordinal, and no later one of its name.
-func (s *Store) deleteExactly(ctx context.Context, ordinal uint32, name string) error {
+func (s *writer) deleteExactly(ctx context.Context, ordinal uint32, name string) error {
 	return s.delete(ctx, name, func(c *catalog.Catalog) (catalog.StreamState, bool) {
 		state, ok := c.ByOrdinal(ordinal)
 		return state, ok && !state.Deleted
@@ -170,7 +147,7 @@ func (s *Store) deleteExactly(ctx context.Context, ordinal uint32, name string) 
 }
 
 // delete deletes the stream that find finds.
-func (s *Store) delete(ctx context.Context, name string, find func(*catalog.Catalog) (catalog.StreamState, bool)) error {
+func (s *writer) delete(ctx context.Context, name string, find func(*catalog.Catalog) (catalog.StreamState, bool)) error {
 	if err := s.use(ctx); err != nil {
 		return err
 	}
@@ -206,9 +183,14 @@ func (s *Store) delete(ctx context.Context, name string, find func(*catalog.Cata
 // Seal closes the open journal file and returns when it and all earlier files are sealed: immutable, with an index and
 // the digests of their streams.
 func (s *Store) Seal(ctx context.Context) error {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return err
 	}
+	return wr.seal(ctx)
+}
+
+func (s *writer) seal(ctx context.Context) error {
 	var rolled bool
 	var next uint64 // files from this one on are for the next call
 	var err error
@@ -232,7 +214,7 @@ func (s *Store) Seal(ctx context.Context) error {
 }
 
 // rollOpenFile durably closes the open journal file, and reports whether there was one to close.
-func rollOpenFile(ctx context.Context, s *Store) (rolled bool, err error) {
+func rollOpenFile(ctx context.Context, s *writer) (rolled bool, err error) {
 	t, err := wait(ctx, func() (*journal.Ticket, error) {
 		t, err := s.journal.TryRoll(false)
 		return t, s.refusal(err)
@@ -248,7 +230,7 @@ func rollOpenFile(ctx context.Context, s *Store) (rolled bool, err error) {
 
 // Options returns the options in effect, with defaults in place of zero limits. Another store can be opened with them.
 func (s *Store) Options() Options {
-	o := present(s).opts
+	o := s.opts
 	o.systemClock, o.fitted = false, false // the caller may set another clock in the copy
 	return o
 }
@@ -263,10 +245,14 @@ func (s *Store) OnEvent(told func(Event)) (stop func()) { return s.events.tell(t
 // only large appends are refused, FullError.Fits is the size that still fits. Writable is for health checks; an append
 // needs no such check.
 func (s *Store) Writable() error {
-	if err := notInTurn(s); err != nil {
+	wr, err := s.tryLeader()
+	if err != nil {
 		return err
 	}
-	s = present(s)
+	return wr.writable()
+}
+
+func (s *writer) writable() error {
 	if err := s.use(context.Background()); err != nil {
 		return err
 	}
@@ -276,19 +262,19 @@ func (s *Store) Writable() error {
 // Full returns a *FullError if there is no space for another journal file and no background work can free any. Appends
 // then fail, at the latest once the prepared files are used up. See [Store.Writable].
 func (s *Store) Full() error {
-	s = present(s)
-	if err := s.use(context.Background()); err != nil || s.follower != nil {
+	in := s.instance()
+	if err := in.use(context.Background()); err != nil || in.writer == nil {
 		return err
 	}
-	err := s.journal.Room.Full()
-	if err == nil && s.journal.Room.Untried() {
-		err = s.journal.Room.WouldBeFull(s.room)
+	err := in.journal.Room.Full()
+	if err == nil && in.journal.Room.Untried() {
+		err = in.journal.Room.WouldBeFull(in.writer.room)
 	}
-	return s.fits(s.refusal(err))
+	return in.writer.fits(in.writer.refusal(err))
 }
 
 // fits sets Fits if err is a *FullError, and returns err.
-func (s *Store) fits(err error) error {
+func (s *writer) fits(err error) error {
 	var full *FullError
 	if errors.As(err, &full) {
 		full.Fits = s.journal.Largest()
@@ -297,10 +283,10 @@ func (s *Store) fits(err error) error {
 }
 
 // Recovery returns what Open found.
-func (s *Store) Recovery() Recovery { return present(s).recovery }
+func (s *Store) Recovery() Recovery { return s.instance().report }
 
 // use refuses calls on a closed store or with a context that has ended.
-func (s *Store) use(ctx context.Context) error {
+func (s *instance) use(ctx context.Context) error {
 	s.mu.Lock()
 	closed := s.mu.closed
 	s.mu.Unlock()

@@ -164,7 +164,7 @@ type StoreReader struct {
 	fetches *fetchPool
 	account memory.Account // counts the memory of the readers of its streams
 	uploads *uploads       // nil without InBucket
-	life    *Store         // nil in a view
+	life    *instance      // nil in a view
 	lends   bool
 	options StoreReaderOptions
 
@@ -191,14 +191,15 @@ type StoreReader struct {
 // Reader returns a reader of the records of all streams, or of those that the options select. To find where each stream
 // begins, it may read a few records of that stream.
 func (s *Store) Reader(ctx context.Context, o StoreReaderOptions) (*StoreReader, error) {
-	if f := s.follower; f != nil && s == f.front {
-		return onLife(ctx, f, func(life *Store) (*StoreReader, error) { return life.Reader(ctx, o) })
-	}
+	return onInstance(ctx, s, func(in *instance) (*StoreReader, error) { return in.reader(ctx, o) })
+}
+
+func (s *instance) reader(ctx context.Context, o StoreReaderOptions) (*StoreReader, error) {
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
-	if o.InBucket && s.follower == nil {
-		if err := s.uploads.look(ctx, "InBucket"); err != nil {
+	if o.InBucket {
+		if err := s.role.learnBucket(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -80,7 +80,7 @@ func recordRoom(size int64) int64 {
 
 // Stream is a named sequence of records. It is safe for concurrent use by multiple goroutines.
 type Stream struct {
-	store    *Store
+	store    *instance
 	lane     *journal.Lane
 	ticket   journal.Ticket // of the decision that created the stream
 	name     string
@@ -95,15 +95,16 @@ func (st *Stream) Name() string { return st.name }
 // Delete is like [Store.DeleteStream] for exactly this stream. If the stream has been deleted already, Delete returns
 // ErrNotFound, even if a later stream has the same name.
 func (st *Stream) Delete(ctx context.Context) error {
-	if err := streamInTurn(ctx, &st); err != nil {
+	st, s, err := st.leader(ctx)
+	if err != nil {
 		return err
 	}
-	return st.store.deleteExactly(ctx, st.lane.Ordinal, st.name)
+	return s.deleteExactly(ctx, st.lane.Ordinal, st.name)
 }
 
 // Info describes the stream.
 func (st *Stream) Info() StreamInfo {
-	st = st.present()
+	st = st.current()
 	state := catalog.StreamState{
 		Ordinal: st.lane.Ordinal, Name: st.name, CreatedMs: st.created.UnixMilli(), Options: st.metadata,
 	}
@@ -116,7 +117,7 @@ func (st *Stream) Info() StreamInfo {
 
 // Bounds returns a consistent snapshot of where the stream begins and ends.
 func (st *Stream) Bounds() Bounds {
-	st = st.present()
+	st = st.current()
 	return bounds(st.store.journal, st.lane)
 }
 
@@ -147,13 +148,7 @@ func (st *Stream) TryAppend(recs ...[]byte) (Seq, error) {
 // *UnsettledError: the records were accepted, but the wait for their durability ended early. Do not append them again.
 // The other errors are the context's, and those of TryAppend except ErrWouldBlock.
 func (st *Stream) Append(ctx context.Context, recs ...[]byte) (Seq, error) {
-	b := journal.Batch{Records: recs}
-	if st.store.follower != nil {
-		if err := appendInTurn(ctx, &st, b, AckDurable); err != nil {
-			return 0, err
-		}
-	}
-	return st.append(ctx, b, AckDurable)
+	return st.append(ctx, journal.Batch{Records: recs}, AckDurable)
 }
 
 // TryAppendBatch is like TryAppend for a Batch, whose Ack it ignores. If ExpectNext is not the stream's Next, it
@@ -181,31 +176,28 @@ func (st *Stream) AppendBatch(ctx context.Context, b *Batch) (Seq, error) {
 	if err != nil {
 		return 0, err
 	}
-	if st.store.follower != nil {
-		if err := appendInTurn(ctx, &st, batch, b.Ack); err != nil {
+	return st.append(ctx, batch, b.Ack)
+}
+
+// append waits for room, and then until the records have reached the level ack. An append may lead a round only if it
+// waits for durability with a context that cannot end.
+func (st *Stream) append(ctx context.Context, b journal.Batch, ack Ack) (Seq, error) {
+	if st.store.writer == nil && ack <= AckBucket { // a follower does not wait with a batch that the leader would refuse
+		err := st.store.opts.checkBatch(&b)
+		if err == nil {
+			st, _, err = st.leader(ctx)
+		}
+		if err != nil {
 			return 0, err
 		}
 	}
-	if err := st.store.uploads.checkAck(b.Ack); err != nil {
+	if err := st.store.uploads.checkAck(ack); err != nil {
 		return 0, err
 	}
-	if b.Ack != AckBucket {
-		return st.append(ctx, batch, b.Ack)
-	}
-	first, err := st.append(ctx, batch, AckDurable)
-	if err != nil {
-		return first, err
-	}
-	return first, st.store.uploads.await(ctx, st, first, first+Seq(len(b.Records))-1)
-}
-
-// append waits for room, and for durability if ack asks for it. An append may lead a round only if it waits for
-// durability with a context that cannot end.
-func (st *Stream) append(ctx context.Context, b journal.Batch, ack Ack) (Seq, error) {
 	if ctx.Err() != nil {
 		return 0, ctxerr.Error(ctx)
 	}
-	mayLead := ack == AckDurable && ctx.Done() == nil
+	mayLead := ack != AckAccepted && ctx.Done() == nil
 	begin := time.Now()
 	t, err := st.try(b, mayLead, nil)
 	if err != nil {
@@ -213,14 +205,17 @@ func (st *Stream) append(ctx context.Context, b journal.Batch, ack Ack) (Seq, er
 			return st.try(b, mayLead, w)
 		})
 	}
-	if err != nil || ack != AckDurable {
+	if err != nil || ack == AckAccepted {
 		return Seq(t.First), err
 	}
 	if err := st.store.journal.Wait(ctx, t); err != nil {
 		return Seq(t.First), unsettled(t, len(b.Records), err)
 	}
 	st.store.appendTime.Since(begin)
-	return Seq(t.First), nil
+	if ack == AckBucket {
+		err = st.store.uploads.await(ctx, st, Seq(t.First), Seq(t.First)+Seq(len(b.Records))-1)
+	}
+	return Seq(t.First), err
 }
 
 // journal converts the batch to the journal's form, and refuses an entry that fails its Check. A nil Batch has no
@@ -252,8 +247,8 @@ func (st *Stream) try(b journal.Batch, mayLead bool, w *journal.Waiter) (journal
 	if err := st.store.opts.checkBatch(&b); err != nil {
 		return journal.Ticket{}, err
 	}
-	if st.store.follower != nil {
-		now, err := st.leading()
+	if st.store.writer == nil {
+		now, err := st.tryLeader()
 		if err != nil {
 			return journal.Ticket{}, err
 		}
@@ -298,7 +293,7 @@ func (st *Stream) refused(expected uint64, err error) error {
 	if errors.As(err, &mismatch) {
 		return &MismatchError{Stream: st.name, Expected: Seq(expected), Next: Seq(mismatch.Next)}
 	}
-	return st.store.refusal(err)
+	return st.store.writer.refusal(err)
 }
 
 func unsettled(t journal.Ticket, records int, err error) error {
@@ -310,7 +305,7 @@ func unsettled(t journal.Ticket, records int, err error) error {
 // was accepted; after a failure or Close, the next Open shows whether it survived. It returns ErrInvalid if no such
 // record has been accepted.
 func (st *Stream) WaitDurable(ctx context.Context, seq Seq) error {
-	st = st.present()
+	st = st.current()
 	b := st.Bounds()
 	switch {
 	case seq == 0 || seq >= b.Next:
@@ -333,10 +328,10 @@ func (st *Stream) WaitDurable(ctx context.Context, seq Seq) error {
 // A reader whose next record is below seq gets a *TrimmedError, at the latest after the records that it had already
 // fetched. Disk space is freed in whole journal files and packs, not record by record.
 func (st *Stream) TrimBefore(ctx context.Context, seq Seq) error {
-	if err := streamInTurn(ctx, &st); err != nil {
+	st, s, err := st.leader(ctx)
+	if err != nil {
 		return err
 	}
-	s := st.store
 	if seq == 0 {
 		return invalidf("cannot trim before record 0: the first record is 1")
 	}
@@ -368,7 +363,7 @@ func (st *Stream) TrimBefore(ctx context.Context, seq Seq) error {
 var errTrimmedAlready = errors.New("trimmed already")
 
 // allDecided waits until all decisions so far are durable.
-func allDecided(ctx context.Context, s *Store) error {
+func allDecided(ctx context.Context, s *writer) error {
 	var last uint64
 	s.ledger.Read(func(c *catalog.Catalog) { last = c.LastSeq() })
 	if err := s.journal.WaitDurable(ctx, s.journal.Lane(0), last); err != nil {
@@ -389,8 +384,8 @@ func (st *Stream) reader(ctx context.Context, o ReaderOptions) (*Reader, error) 
 		if err := st.store.use(ctx); err != nil {
 			return nil, err
 		}
-		if o.InBucket && st.store.follower == nil {
-			if err := st.store.uploads.look(ctx, "InBucket"); err != nil {
+		if o.InBucket {
+			if err := st.store.role.learnBucket(ctx); err != nil {
 				return nil, err
 			}
 		}
@@ -415,7 +410,7 @@ func (st *Stream) open(ctx context.Context, o ReaderOptions) (*Reader, error) {
 	if o.InBucket {
 		gate = s.uploads.gate(st.lane)
 	}
-	if s.follower != nil {
+	if s.writer == nil {
 		from = &origin{stream: st, undurable: o.Undurable, inBucket: o.InBucket}
 		o.Undurable = o.Undurable && o.InBucket // a follower has only durable records; both options are refused
 	}

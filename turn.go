@@ -55,10 +55,9 @@ type Follower struct {
 }
 
 // Turn returns the current leadership state. It makes no request and does not wait.
-func (s *Store) Turn() Turn {
-	if s = present(s); s.follower != nil {
-		return s.follower.turn()
-	}
+func (s *Store) Turn() Turn { return s.instance().role.turn() }
+
+func (s *writer) turn() Turn {
 	if s.leading == nil {
 		return Turn{Leads: true, Changed: s.fetches.ended}
 	}

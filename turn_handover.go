@@ -28,7 +28,7 @@ func (l *leading) handOverWhileFull(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if !isDiskFull(s.Writable()) {
+		if !isDiskFull(s.writable()) {
 			since = time.Time{}
 			continue
 		}

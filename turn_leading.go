@@ -17,7 +17,7 @@ import (
 
 // leading is the part of a store that holds its lease. The methods that Open and Close call do nothing if it is nil.
 type leading struct {
-	store     *Store
+	store     *writer
 	replaces  *cold.Head   // see cold.Tenancy
 	succeeds  *cold.Bucket // likewise
 	probed    *cold.Tier   // see candidate
@@ -41,7 +41,7 @@ type takeover struct {
 }
 
 // lead opens a store and takes its bucket. After an error the store is closed, and the lock is still held.
-func (l *leading) lead(ctx context.Context, s *Store) error {
+func (l *leading) lead(ctx context.Context, s *writer) error {
 	l.store, l.confirmer, s.leading = s, lease.NewConfirmer(), l
 	if err := s.open(ctx); err != nil {
 		return err
@@ -167,7 +167,7 @@ func (l *leading) tell(now lease.Status) {
 }
 
 func (l *leading) turn() Turn {
-	o, changed := &l.store.opts, l.holder.Changed()
+	o, changed := l.store.opts, l.holder.Changed()
 	next := changed.Reached(changed.At() + 1)
 	now := l.holder.Status()
 	t := Turn{

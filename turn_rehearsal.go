@@ -49,10 +49,10 @@ func (h *rehearsal) stop() {
 
 // heldPieces returns the pieces of the journal tail that the follower has in memory, and that count under head.
 func (c *candidate) heldPieces(head *cold.Head) []*tail.Piece {
-	if c.follower == nil {
+	if c.front.follower == nil {
 		return nil
 	}
-	return c.follower.life.Load().view.bucket.Held(head)
+	return c.front.instance().view.bucket.Held(head)
 }
 
 // newRestore prepares the restore of a failover. The caller calls done, which frees the follower's pieces of the tail.
@@ -96,7 +96,7 @@ func (c *candidate) rehearsalDue(head *cold.Head) bool {
 	switch {
 	case last.err != nil, !tellsTheSame(head, &last.head), len(c.heldPieces(head)) != last.pieces:
 		return time.Since(last.at) >= pause
-	case c.follower == nil || c.follower.behind() > pause: // the tail may have changed unnoticed
+	case c.front.follower == nil || c.front.follower.behind() > pause: // the tail may have changed unnoticed
 		return time.Since(last.at) >= time.Minute
 	}
 	return false

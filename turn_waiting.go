@@ -21,11 +21,10 @@ import (
 // candidate is a machine that waits for its turn. It watches the head of the bucket, and opens the store when the rules
 // of package lease allow that. Any goroutine may call turn and take; the other methods are for one at a time.
 type candidate struct {
-	site     // held by the caller, and then by the store that await returns
-	dir      string
-	opts     *Options
-	events   *eventFeed
-	follower *follower // nil in Open
+	site   // held by front
+	front  *Store
+	opts   *Options
+	events *eventFeed
 
 	bucket    *cold.Bucket // only looks
 	source    *shipped.Source
@@ -67,10 +66,10 @@ const (
 )
 
 // newCandidate makes no request. The caller holds the lock of the directory.
-func newCandidate(dir string, o *Options, at site, events *eventFeed) *candidate {
-	random := randomOf(o.FS)
+func newCandidate(s *Store) *candidate {
+	o, random := &s.opts, randomOf(s.opts.FS)
 	return &candidate{
-		site: at, dir: dir, opts: o, events: events, random: random, zero: time.Now(), takes: make(chan chan error),
+		site: s.site, front: s, opts: o, events: s.events, random: random, zero: time.Now(), takes: make(chan chan error),
 		bucket: cold.NewBucket(o.Cold, random), source: shipped.NewSource(o.Cold, random),
 		announcer: lease.NewAnnouncer(o.Cold, o.Name, o.Address, random()),
 		rehearsal: rehearsal{source: shipped.NewSource(o.Cold, random)},
@@ -78,7 +77,7 @@ func newCandidate(dir string, o *Options, at site, events *eventFeed) *candidate
 }
 
 // await returns the open store when it is this machine's turn. After an error it may be called again.
-func (c *candidate) await(ctx context.Context) (*Store, error) {
+func (c *candidate) await(ctx context.Context) (*writer, error) {
 	defer c.announcer.Withdraw()
 	defer c.endInterim()
 	defer c.rehearsal.stop()
@@ -108,7 +107,7 @@ func (c *candidate) await(ctx context.Context) (*Store, error) {
 
 // step looks at the head, and does what follows from it. It returns the store, the pause before the next step, or an
 // error that waiting does not mend.
-func (c *candidate) step(ctx context.Context) (s *Store, pause time.Duration, err error) {
+func (c *candidate) step(ctx context.Context) (s *writer, pause time.Duration, err error) {
 	if c.holds == nil {
 		if c.holds, err = readHolding(ctx, c.fs, c.opts); err != nil {
 			return nil, 0, err
@@ -142,7 +141,7 @@ func (c *candidate) step(ctx context.Context) (s *Store, pause time.Duration, er
 }
 
 // act is step after a look that has succeeded.
-func (c *candidate) act(ctx context.Context, head *cold.Head) (s *Store, pause time.Duration, err error) {
+func (c *candidate) act(ctx context.Context, head *cold.Head) (s *writer, pause time.Duration, err error) {
 	stand, err := c.holds.stand(head, c.opts, c.past)
 	if err != nil {
 		return nil, 0, err
@@ -184,7 +183,7 @@ func (c *candidate) attempt(err error) bool {
 	if c.problem = nil; err == nil {
 		return true
 	}
-	err = restoreError(c.dir, err)
+	err = restoreError(c.front.dir, err)
 	if c.answer(err); errors.Is(err, ErrFenced) { // another machine was faster, or the owner is back
 		return false
 	}
@@ -206,7 +205,7 @@ const mostFailures = 5
 
 // lead opens the store that the directory holds, or begins one. If replaces is not nil, the store takes the bucket only
 // by replacing that very head. The results are those of step.
-func (c *candidate) lead(ctx context.Context, replaces *cold.Head) (*Store, time.Duration, error) {
+func (c *candidate) lead(ctx context.Context, replaces *cold.Head) (*writer, time.Duration, error) {
 	l := &leading{replaces: replaces, took: c.took, probed: c.probed}
 	if replaces != nil {
 		l.took = takeover{c.opts.Now(), replaces.Lease}
@@ -216,8 +215,8 @@ func (c *candidate) lead(ctx context.Context, replaces *cold.Head) (*Store, time
 		defer c.endInterim() // after a failure, other machines get their chance too
 	}
 	c.past.copied = replaces != nil // an attempt writes into the directory that it is at home
-	s := newStore(c.dir, c.opts, c.site)
-	s.events, c.holds = c.events, nil
+	s := newWriter(c.front)
+	c.holds = nil
 	err := l.lead(ctx, s)
 	switch {
 	case err == nil:

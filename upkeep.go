@@ -19,9 +19,14 @@ import (
 // readable record, or objects in the bucket. It closes the open journal file only if that is a reused file. If
 // something could not be removed, the error explains why.
 func (s *Store) Reclaim(ctx context.Context) error {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return err
 	}
+	return wr.reclaim(ctx)
+}
+
+func (s *writer) reclaim(ctx context.Context) error {
 	if err := s.journal.Err(); err != nil {
 		return s.refusal(err)
 	}
@@ -54,16 +59,16 @@ func (s *Store) Reclaim(ctx context.Context) error {
 // An open store compresses files automatically, but Close abandons the one in progress. A program that opens the store
 // only briefly should therefore call CatchUp before Close.
 func (s *Store) CatchUp(ctx context.Context) error {
-	s = present(s)
-	if err := s.use(ctx); err != nil || s.opts.HotOnly || s.follower != nil {
+	in := s.instance()
+	if err := in.use(ctx); err != nil || s.opts.HotOnly || in.writer == nil {
 		return err
 	}
-	defer s.coordinator.Hurry()()
-	return awaitJobs(ctx, s, func() {}, func(w *coordinator.Wait) (bool, error) {
-		if waiting, _ := s.coordinator.Uncut(s.inherited); !waiting {
+	defer in.writer.coordinator.Hurry()()
+	return awaitJobs(ctx, in.writer, func() {}, func(w *coordinator.Wait) (bool, error) {
+		if waiting, _ := in.writer.coordinator.Uncut(in.writer.inherited); !waiting {
 			return true, nil
 		}
-		s.journal.GetReady()
+		in.journal.GetReady()
 		w.CountEarlier()
 		return false, translate(w.LocalObstacle(coordinator.Activate, coordinator.Cut))
 	})
@@ -71,7 +76,7 @@ func (s *Store) CatchUp(ctx context.Context) error {
 
 // awaitJobs is Coordinator.Await with public errors. The wait ends when check reports that the work is done, or returns
 // an error. Closing the store makes jobs fail, so ErrClosed takes the place of any other error.
-func awaitJobs(ctx context.Context, s *Store, start func(), check func(*coordinator.Wait) (bool, error)) error {
+func awaitJobs(ctx context.Context, s *writer, start func(), check func(*coordinator.Wait) (bool, error)) error {
 	var failure error
 	ended := s.coordinator.Await(ctx, start, func(w *coordinator.Wait) (done bool) {
 		done, failure = check(w)

@@ -26,13 +26,14 @@ import (
 // ErrCorrupt error; the bucket then has everything else. Upload returns ErrInvalid if the store has no bucket, or
 // HotOnly is set.
 func (s *Store) Upload(ctx context.Context) error {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return err
 	}
-	if s.uploads == nil {
+	if wr.uploads == nil {
 		return invalidf("nothing can be uploaded: the store was opened without Options.Cold, or with HotOnly")
 	}
-	passed, err := s.uploads.all(ctx)
+	passed, err := wr.uploads.all(ctx)
 	if err == nil {
 		err = missingError(s.Missing())
 	}
@@ -50,7 +51,7 @@ func (u *uploads) all(ctx context.Context) (passed []error, err error) {
 		return passed, err
 	}
 	if s.journal.OpenHolds() || s.journal.Sealer.Rolled() != nil { // decisions alone need no seal: they are shipped
-		if err := s.Seal(ctx); err != nil {
+		if err := s.seal(ctx); err != nil {
 			return nil, err
 		}
 		if passed, err := u.sealed(ctx); err != nil {
@@ -175,7 +176,7 @@ func (u *uploads) sealed(ctx context.Context) (passed []error, err error) {
 }
 
 // uploadErr returns the error that keeps packs from being uploaded at present, or nil.
-func (s *Store) uploadErr() error {
+func (s *writer) uploadErr() error {
 	m := s.coordinator.Mover()
 	if m == nil {
 		return nil
@@ -199,10 +200,9 @@ func (s *Store) uploadErr() error {
 // for a change, results are reused for only ten seconds, and failed work is retried too. A monitor may therefore call
 // CheckBucket each time before it reads Stats. If ctx has ended, CheckBucket does not wait, and the result appears in
 // Stats later. Without a bucket it returns nil.
-func (s *Store) CheckBucket(ctx context.Context) error {
-	if s = present(s); s.follower != nil {
-		return s.follower.check(ctx)
-	}
+func (s *Store) CheckBucket(ctx context.Context) error { return s.instance().role.visitBucket(ctx) }
+
+func (s *writer) visitBucket(ctx context.Context) error {
 	var err error
 	if m := s.coordinator.Mover(); m != nil {
 		err = m.Visit(ctx)
@@ -257,23 +257,24 @@ func (u *uploads) uploaded(w *coordinator.Wait, goal *mover.Goal) (done bool, pa
 // Call it also to confirm that a store which was copied or moved has no other copy in use: see EventMoved. With a Lease
 // it does no more than that: it never takes the bucket from another machine.
 func (s *Store) AdoptBucket(ctx context.Context) error {
-	if err := inTurn(ctx, &s); err != nil {
+	wr, err := s.leader(ctx)
+	if err != nil {
 		return err
 	}
-	m := s.coordinator.Mover()
+	m := wr.coordinator.Mover()
 	if m == nil {
 		return invalidf("there is no bucket to adopt: the store was opened without Options.Cold, or with HotOnly")
 	}
-	if s.leading != nil { // the bucket is this store's already, or must not be taken from the leader
+	if wr.leading != nil { // the bucket is this store's already, or must not be taken from the leader
 		if s.Turn().Leads {
 			m.Bucket.Home.Confirm()
 		}
 		return cmp.Or(s.Turn().Lost, s.Upload(ctx))
 	}
-	if err := s.uploads.mayAdopt(ctx); err != nil {
+	if err := wr.uploads.mayAdopt(ctx); err != nil {
 		return err
 	}
-	s.journal.GetReady()
+	wr.journal.GetReady()
 	m.Adopt()
 	return s.Upload(ctx)
 }

@@ -29,7 +29,7 @@ const (
 // as often as Options.UploadEvery says. An upload goes into the tail if it can, and otherwise as packs. Uploads are
 // numbered from 1.
 type uploads struct {
-	store *Store
+	store *writer
 	mover *mover.Mover
 
 	begun atomic.Uint64           // the newest upload that has begun
@@ -52,7 +52,7 @@ type outcome struct {
 }
 
 // newUploads returns nil for a store that uploads nothing.
-func newUploads(s *Store) *uploads {
+func newUploads(s *writer) *uploads {
 	if s.coordinator.Mover() == nil {
 		return nil
 	}
@@ -119,7 +119,7 @@ func newRhythm(u *uploads) *rhythm {
 		s.ledger.Read(func(c *catalog.Catalog) { r.known = c.Changed() })
 		catchesUp = u.mayCatchUp()
 	}
-	r.behind = catchesUp && s.Stats().OnlyHere.Records > 0
+	r.behind = catchesUp && s.stats().OnlyHere.Records > 0
 	return r
 }
 

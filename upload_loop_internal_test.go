@@ -23,7 +23,8 @@ func TestUploadsThatNoCallerAsksForLeaveNoChannelsBehind(t *testing.T) {
 			_, err = st.Append(t.Context(), []byte("record"))
 			<-time.After(2 * promptEvery)
 		}
-		if begun, asked := s.uploads.begun.Load(), s.uploads.asked.At(); err != nil || begun < 3 || asked != begun {
+		u := s.instance().uploads
+		if begun, asked := u.begun.Load(), u.asked.At(); err != nil || begun < 3 || asked != begun {
 			t.Errorf("%d uploads have begun, and the waits for the first %d have ended: %v", begun, asked, err)
 		}
 	})

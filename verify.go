@@ -25,18 +25,19 @@ import (
 // not continue. Verify uses all processors, and yields to appends. Complete files are dropped from the page cache
 // first, so that the disk is read.
 func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
-	if f := s.follower; f != nil && s == f.front {
-		return onLife(ctx, f, func(life *Store) (*Report, error) { return life.Verify(ctx, o) })
-	}
+	return onInstance(ctx, s, func(in *instance) (*Report, error) { return in.verify(ctx, o) })
+}
+
+func (s *instance) verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
-	o.Cold = o.Cold || s.follower != nil
+	o.Cold = o.Cold || s.writer == nil
 	began := s.events.harmed.began()
-	found := s.recovery
+	found := s.report
 	found.Damage = slices.DeleteFunc(slices.Clone(found.Damage), func(d Damage) bool {
 		f := s.journal.Hot(idIn(d.File))
-		return s.Mended(d) || f != nil && f.Name() == d.File && f.Replaced()
+		return s.mended(d) || f != nil && f.Name() == d.File && f.Replaced()
 	})
 	rep, err := verify(ctx, s.fs, s.journal, s.ledger, s.locator, found, o)
 	if err != nil {
@@ -51,7 +52,7 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 		s.events.harmed.read(began, o.Cold || rep.NotRead == 0)
 	}
 	s.damaged() // forgets damage that was mended during the verification
-	if m := s.coordinator.Mover(); m != nil && o.Cold && len(rep.Damage) > 0 {
+	if m := s.mover; m != nil && o.Cold && len(rep.Damage) > 0 {
 		m.Retry() // a missing object is uploaded again
 		s.journal.FilesMayBeFree()
 	}
@@ -68,9 +69,10 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 // missing objects whose packs are on the disk, are uploaded again; Upload waits for that. Packs replace a journal tail
 // that has lost an object. For the manifest, see AdoptBucket.
 func (s *Store) MissingObjects(ctx context.Context) ([]MissingObject, error) {
-	if f := s.follower; f != nil && s == f.front {
-		return onLife(ctx, f, func(life *Store) ([]MissingObject, error) { return life.MissingObjects(ctx) })
-	}
+	return onInstance(ctx, s, func(in *instance) ([]MissingObject, error) { return in.missingObjects(ctx) })
+}
+
+func (s *instance) missingObjects(ctx context.Context) ([]MissingObject, error) {
 	if err := s.use(ctx); err != nil {
 		return nil, err
 	}
@@ -78,7 +80,7 @@ func (s *Store) MissingObjects(ctx context.Context) ([]MissingObject, error) {
 	if closed := s.use(ctx); err != nil && closed != nil {
 		return nil, closed
 	}
-	if m := s.coordinator.Mover(); m != nil && len(missing) > 0 {
+	if m := s.mover; m != nil && len(missing) > 0 {
 		m.Restock(missing)
 		s.journal.FilesMayBeFree()
 	}
@@ -109,8 +111,8 @@ func missingFrom(ctx context.Context, loc *locator.Locator, u *uploads) ([]cold.
 
 // renews reports whether file is the bucket's head, a snapshot, or in its tail. It has the last two
 // replaced. The mover tracks when damage to these objects is over, so Damaged does not list them.
-func (s *Store) renews(file string) bool {
-	if m := s.coordinator.Mover(); m != nil && cold.IsSnapshot(file) {
+func (s *instance) renews(file string) bool {
+	if m := s.mover; m != nil && cold.IsSnapshot(file) {
 		m.Loses(file)
 	}
 	return cold.IsSnapshot(file) || cold.IsHead(file) || s.uploads.losesTail(file)
@@ -130,13 +132,10 @@ func (w *verifying) beginning(ctx context.Context) ([]Damage, error) {
 }
 
 // Files lists the journal files, oldest first.
-func (s *Store) Files() []FileInfo {
-	s = present(s)
-	return describeFiles(s.journal, s.ledger)
-}
+func (s *Store) Files() []FileInfo { return s.instance().describeFiles() }
 
 // Packs lists the packs, oldest first.
-func (s *Store) Packs() []PackInfo { return describePacks(present(s).ledger) }
+func (s *Store) Packs() []PackInfo { return describePacks(s.instance().ledger) }
 
 // verify checks every file and every snapshot. It adds the damage that was found at open and that no file shows, such
 // as missing files.

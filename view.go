@@ -35,8 +35,6 @@ type View struct {
 	ownFS   bool
 	copies  bool          // the view is loaded for a backup
 	bucket  *viewedBucket // nil in the view of a directory
-	events  *eventFeed    // has no listeners
-	fetches *fetchPool
 	holder  string
 	running bool
 	closed  bool
@@ -53,7 +51,7 @@ func Inspect(ctx context.Context, dir string, opts *Options) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &View{fs: o.FS, fetches: newFetchPool(maxFetches, maxRemoteFetches), opts: o}
+	v := &View{fs: o.FS, opts: o}
 	if v.fs == nil {
 		if v.fs, err = openDir(dir, false); err != nil {
 			if errors.Is(err, fs.ErrNotExist) {
@@ -95,8 +93,8 @@ func (v *View) load(ctx context.Context, o *Options) error {
 		if held && v.copies {
 			mode = loadToCopy
 		}
-		v.events = newEventFeed(&Options{Now: o.Now})
-		v.readState, err = load(ctx, source{fs: v.fs, packs: v.fs, note: note}, o, mode, v.events)
+		events := newEventFeed(&Options{Now: o.Now}) // without listeners
+		v.readState, err = load(ctx, source{fs: v.fs, packs: v.fs, note: note}, o, mode, events)
 		after, newer, _ := v.fs.Locked(lockName) // a failure here is met again in the next call
 		moved := after && (!held || !bytes.Equal(note, newer) || err != nil || len(v.report.Damage) > 0 || v.report.ReadOnly != nil || !v.tier.Whole())
 		if err == nil && (!moved || try == viewTries) {
@@ -228,7 +226,7 @@ func (v *View) Files() []FileInfo {
 	if v.bucket != nil {
 		return v.tailFiles()
 	}
-	return describeFiles(v.journal, v.ledger)
+	return v.describeFiles()
 }
 
 // Packs lists the packs, oldest first.
@@ -265,7 +263,7 @@ func (v *View) Verify(ctx context.Context, o VerifyOptions) (*Report, error) {
 // confirm drops the damage in files and objects that are no longer part of the store: a running program may remove
 // those while they are read. If no damage is left, it returns ErrStale.
 func (v *View) confirm(ctx context.Context, rep *Report) (*Report, error) {
-	now := &View{fs: v.fs, fetches: newFetchPool(0, 0), opts: v.opts}
+	now := &View{fs: v.fs, opts: v.opts}
 	if err := now.load(ctx, &now.opts); err != nil {
 		return nil, err
 	}

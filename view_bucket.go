@@ -91,10 +91,10 @@ type viewedBucket struct {
 // mirror is load for a bucket. The view has no tail yet.
 func mirror(source *shipped.Source, first shipped.State, o Options, told func(Event)) (*View, error) {
 	o.FS = fsys.None{}
-	v := &View{fs: o.FS, fetches: newFetchPool(maxFetches, maxRemoteFetches), opts: o}
+	v := &View{fs: o.FS, opts: o}
 	// The tiers get no store id. So a bucket that another store has taken is ErrDiverged, and not ErrUnavailable.
-	l := &readState{ledger: ledger.New(catalog.New())}
-	v.readState, v.events = l, newEventFeed(&Options{Now: v.opts.Now, OnEvent: told})
+	l := &readState{ledger: ledger.New(catalog.New()), fetches: newFetchPool()}
+	v.readState, l.events = l, newEventFeed(&Options{Now: v.opts.Now, OnEvent: told})
 	v.events.ledger = l.ledger
 	if _, err := l.openTiers(v.fs, catalog.New(), &v.opts, loadToView, v.events); err != nil {
 		return nil, err

@@ -94,7 +94,7 @@ func inLine(
 }
 
 // refusal converts a refusal by the journal to a public error.
-func (s *Store) refusal(err error) error {
+func (s *writer) refusal(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -128,7 +128,7 @@ func waitsFor(refused error) (journal.Block, bool) {
 }
 
 // full returns a *FullError that says which limit was reached, and which streams pin the oldest file.
-func (s *Store) full(err error) error {
+func (s *writer) full(err error) error {
 	e := &FullError{Used: s.room.Used(), Pinned: s.pinned(), Err: err, UploadErr: cmp.Or(s.uploadErr(), s.leftOut())}
 	var over *budget.Error
 	var held *journal.HeldError
@@ -150,7 +150,7 @@ func (s *Store) full(err error) error {
 }
 
 // leftOut returns an error if the store has uploaded packs but was opened without its bucket.
-func (s *Store) leftOut() error {
+func (s *writer) leftOut() error {
 	uploaded := 0
 	s.ledger.Read(func(c *catalog.Catalog) { uploaded, _ = c.Uploaded() })
 	if uploaded == 0 || s.opts.Cold != nil || s.opts.HotOnly {
@@ -164,7 +164,7 @@ const mostPinned = 8
 
 // pinned names streams that pin the oldest hot file. If that file cannot be cut for lack of room, it prefers the
 // streams that pin the oldest pack.
-func (s *Store) pinned() (names []string) {
+func (s *writer) pinned() (names []string) {
 	cut := s.coordinator.LastError(coordinator.Cut)
 	s.ledger.Read(func(c *catalog.Catalog) {
 		if errors.Is(cut, fsys.ErrNoSpace) {
@@ -264,7 +264,7 @@ func openError(dir string, err error) error {
 }
 
 // decide makes a decision of the store, waiting until the journal has room.
-func (s *Store) decide(ctx context.Context, build func(*catalog.Catalog) (catalog.Decision, error), h ledger.Hooks) (journal.Ticket, error) {
+func (s *writer) decide(ctx context.Context, build func(*catalog.Catalog) (catalog.Decision, error), h ledger.Hooks) (journal.Ticket, error) {
 	return wait(ctx, func() (journal.Ticket, error) {
 		t, err := s.ledger.Decide(build, h)
 		return t, s.refusal(err)
@@ -272,7 +272,7 @@ func (s *Store) decide(ctx context.Context, build func(*catalog.Catalog) (catalo
 }
 
 // settled waits until an accepted decision is durable.
-func (s *Store) settled(ctx context.Context, t journal.Ticket) error {
+func (s *instance) settled(ctx context.Context, t journal.Ticket) error {
 	err := s.journal.Wait(ctx, t)
 	if err == nil {
 		return nil
@@ -296,8 +296,9 @@ type fetchPool struct {
 	}
 }
 
-func newFetchPool(local, remote int) *fetchPool {
-	return &fetchPool{local: make(chan struct{}, local), remote: make(chan struct{}, remote), ended: make(chan struct{})}
+func newFetchPool() *fetchPool {
+	local, remote := make(chan struct{}, maxFetches), make(chan struct{}, maxRemoteFetches)
+	return &fetchPool{local: local, remote: remote, ended: make(chan struct{})}
 }
 
 // run calls read in a new goroutine, once the channel slots has room or the pool stops. It returns false if the pool

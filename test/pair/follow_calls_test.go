@@ -102,7 +102,7 @@ func TestEachCallOnAFollowerAnswersOrWaitsForTheTurn(t *testing.T) {
 			waits := errors.Is(err, context.DeadlineExceeded) || errors.As(err, &block) && block.Kind == aof.BlockLease
 			switch {
 			case waits != slices.Contains(waitForTurn, name):
-				t.Errorf("%s: got %v; see waitForTurn, and follow_calls.go", name, err)
+				t.Errorf("%s: got %v; see waitForTurn, and instance.go", name, err)
 			case name == "Store.Backup", name == "Store.BackupArchive":
 				kit.ExpectSays(t, name, err, aof.ErrInvalid, "on the leader")
 			case name == "Store.Take":
