@@ -135,7 +135,7 @@ func (c *Coordinator) Retention() *retention.Retainer { return c.retention }
 
 // Mover returns the mover, or nil if there is no bucket.
 func (c *Coordinator) Mover() *mover.Mover {
-	if c == nil || c.mover.Bucket == nil { // a follower has no coordinator
+	if c.mover.Bucket == nil {
 		return nil
 	}
 	return c.mover
