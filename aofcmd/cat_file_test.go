@@ -174,7 +174,8 @@ func TestCatFileRefusesWhatItCannotRead(t *testing.T) {
 		args  []string
 	}{
 		{
-			exitUsage, []string{text + " is neither a pack, nor a journal file, nor the segments of a pack", "*.pack.zst"},
+			exitUsage,
+			[]string{text + " is neither a pack, nor a journal file, nor the segments of a pack", "*.pack.zst"},
 			[]string{"--file", text},
 		},
 		{exitUsage, []string{"is neither"}, []string{"--file", empty}},

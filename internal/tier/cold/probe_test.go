@@ -29,8 +29,11 @@ func TestWhatAProbeAllows(t *testing.T) {
 		{"a good server", objecttest.Server{}, nil, []string{"put-if-match, checksums, and deletes work"}, nil, 0},
 		{"puts whatever is there", objecttest.Server{IgnoresConditions: true}, nil, []string{"if absent does not work", "If-None-Match"}, ErrUnavailable, 0},
 		{
-			"checks before it has the body", objecttest.Server{ChecksEarly: true}, nil,
-			[]string{"if absent does not work", "4 of 4 concurrent PUTs"}, ErrUnavailable, 0,
+			"checks before it has the body",
+			objecttest.Server{ChecksEarly: true},
+			nil,
+			[]string{"if absent does not work", "4 of 4 concurrent PUTs"},
+			ErrUnavailable, 0,
 		},
 		{"takes one put in a second", objecttest.Server{PutPause: time.Second}, nil, []string{"put-if-match, checksums, and deletes work"}, nil, 0},
 		{"replaces any version", objecttest.Server{IgnoresIfMatch: true}, nil, []string{"if match does not work", "If-Match"}, ErrUnavailable, 0},
