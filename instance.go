@@ -9,7 +9,6 @@ import (
 	"github.com/aof2/aof/internal/budget"
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/coordinator"
-	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/metric"
@@ -90,8 +89,7 @@ func (s *Store) leader(ctx context.Context) (*writer, error) {
 	if s.follower != nil {
 		select {
 		case <-s.follower.ended: // the current instance has a writer, or is closed
-		case <-ctx.Done():
-			return nil, ctxerr.Error(ctx)
+		case <-ctx.Done(): // use reports that, unless the store is closed
 		}
 	}
 	in := s.instance()

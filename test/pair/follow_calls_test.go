@@ -120,6 +120,23 @@ func TestEachCallOnAFollowerAnswersOrWaitsForTheTurn(t *testing.T) {
 	})
 }
 
+// After a promotion, both the end of the wait and the end of the context are ready, and a select chooses at random.
+func TestAClosedLeaderSaysSoWhateverTheContext(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		a, b := w.followed()
+		a.end()
+		b.takesOver(2 * looks)
+		st := kit.Stream(w.T, b.store, "s")
+		kit.Expect(w, "close", b.store.Close(), nil)
+		ctx, cancel := context.WithCancel(kit.Ctx)
+		cancel()
+		for range 32 {
+			kit.Expect(w, "trim", st.TrimBefore(ctx, 1), aof.ErrClosed)
+		}
+	})
+}
+
 // A handle from before the turn has to answer as one from after it.
 func TestEachCallOnAFollowerGoesToTheLifeThatLeads(t *testing.T) {
 	inWorld(t, func(w *world) {
