@@ -75,8 +75,8 @@ func (ct *cutter) cut(file uint64) error {
 	if errors.Is(err, fsys.ErrNoSpace) {
 		ct.cutShort = file
 	}
-	if ct.noteUncut(file, generation, k.unread); err != nil {
-		return ct.uncut(file, fmt.Errorf("compress %s: %w", f.Name(), err))
+	if overtaken := ct.noteUncut(file, generation, k.unread); err != nil {
+		return ct.uncut(file, fmt.Errorf("compress %s: %w", f.Name(), errors.Join(err, overtaken)))
 	}
 	err = ct.decide(byCutter, func(cat *catalog.Catalog) (catalog.Decision, error) {
 		return catalog.Packed{Pack: pack, File: file, Size: w.Size, Checksum: w.Checksum, Hash: w.Hash, Segments: k.segments, Places: k.places, Missing: catalog.Joined(k.missing)}, nil
@@ -198,15 +198,18 @@ func (co *core) unwrite(pack uint64) error {
 	return co.cfg.Warm.Drop(pack)
 }
 
-// noteUncut notes that a file stays uncut because reading it failed with unread, unless the file has been replaced
-// since that generation. A nil error clears the note.
-func (co *core) noteUncut(file, generation uint64, unread error) {
+// noteUncut notes that a file stays uncut because reading it failed with unread. If the file has been replaced since
+// that generation, it notes nothing and returns errOvertaken. A nil error clears the note.
+func (co *core) noteUncut(file, generation uint64, unread error) (overtaken error) {
 	final := errors.As(unread, new(*read.DamageError)) || errors.Is(unread, segment.ErrTooLong)
 	co.sched.Update(func(_ *catalog.Catalog, st *sched.State) {
 		if f := st.Files.Edit(file); f.Generation == generation {
 			f.Uncut = sched.Uncut{Err: unread, Final: final}
+		} else {
+			overtaken = errOvertaken
 		}
 	})
+	return overtaken
 }
 
 // packer makes the segments of one pack.

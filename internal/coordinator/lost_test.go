@@ -15,7 +15,7 @@ import (
 // What could not be cut is forgotten with its file: as long as there is such a file, all are looked through each time.
 func TestAFileThatIsGoneIsForgotten(t *testing.T) {
 	s := newTidal(t, memfs.New(1), 3)
-	s.c.noteUncut(1, 0, &read.DamageError{Problem: "the digest of the records does not match"})
+	_ = s.c.noteUncut(1, 0, &read.DamageError{Problem: "the digest of the records does not match"})
 	for i, l := range s.lanes {
 		s.trim(l, uint64(len(s.want[i])))
 	}
@@ -95,7 +95,9 @@ func TestFindingsAboutAReplacedFileAreDiscarded(t *testing.T) {
 	s := newTidal(t, memfs.New(1), 2)
 	s.c.Replaced(1)
 	for file := uint64(1); file <= 2; file++ {
-		s.c.noteUncut(file, 0, memfs.ErrIO)
+		if err := s.c.noteUncut(file, 0, memfs.ErrIO); errors.Is(err, errOvertaken) != (file == 1) {
+			t.Errorf("the cut of file %d ends with %v", file, err)
+		}
 		s.c.lookedAt(s.j.Hot(file), 0, false)
 		if f, stale := s.c.st().Files.Of(file), file == 1; (f.Uncut.Err == nil) != stale || f.Searched == stale {
 			t.Errorf("file %d: %+v", file, f)
