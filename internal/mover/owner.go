@@ -110,19 +110,27 @@ func (m *Mover) Adopt() {
 
 // beginAdopting forgets what this life knows of the bucket, if an adoption was requested. It returns false while the
 // adoption has to wait for a running upload.
-func (o *owner) beginAdopting() bool {
-	var asked, begins bool
-	o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
-		if asked, begins = st.Adopt, st.Adopt && st.Sending == 0; begins {
-			st.Adopt, st.Adoptions = false, st.Adoptions+1
-			st.Looked, st.Claimed, st.Shipped = false, false, 0 // a move may have ended since
-		}
-	})
-	if begins {
-		o.adopts, o.taking = true, 0
-		o.Bucket.Head.Release() // not under the lock: it waits for a running request
+func (o *owner) beginAdopting() (begins bool) {
+	var asked, sending bool
+	o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { asked, sending = st.Adopt, st.Sending != 0 })
+	if !asked || sending {
+		return !asked
 	}
-	return begins || !asked
+	// An upload that starts now must not use the head before Release, which may wait and so cannot run under the lock.
+	_ = o.holdingHead(func() error { // it fails only if the mover stops
+		o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
+			if begins = st.Sending == 0; begins {
+				st.Adopt, st.Adoptions = false, st.Adoptions+1
+				st.Looked, st.Claimed, st.Shipped = false, false, 0 // a move may have ended since
+			}
+		})
+		if begins {
+			o.adopts, o.taking = true, 0
+			o.Bucket.Head.Release()
+		}
+		return nil
+	})
+	return begins
 }
 
 // takeBack takes the bucket from its present owner, and ships the whole catalog.

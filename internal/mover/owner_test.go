@@ -3,6 +3,7 @@ package mover
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -13,6 +14,7 @@ import (
 	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tier/cold"
 	"github.com/aof2/aof/internal/tier/warm"
+	"github.com/aof2/aof/object/objecttest"
 )
 
 // Packs are merged in the bucket where this life has taken it, and it has all of them and was told so.
@@ -87,6 +89,27 @@ func TestWhatTravelledIsErased(t *testing.T) {
 	if pack := m.owner.toErase(c, m.st()); pack != 6 {
 		t.Errorf("pack %d is erased, not 6", pack)
 	}
+}
+
+// An upload may begin and use the head just after the owner has seen that none is running.
+func TestAnAdoptionDoesNotReleaseTheHeadUnderAnUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := bare(&Bucket{Head: cold.NewBucket(objecttest.NewMemory(), func() uint64 { return 1 })})
+		m.owner.Yield, m.st().Adopt = func(string) {}, true
+		began := make(chan bool, 1)
+		_ = m.owner.holdingHead(func() error {
+			go func() { began <- m.owner.beginAdopting() }()
+			synctest.Wait()
+			m.st().Sending = 1
+			return nil
+		})
+		if <-began || !m.st().Adopt {
+			t.Error("the adoption has begun during the upload")
+		}
+		if m.st().Sending = 0; !m.owner.beginAdopting() || m.st().Adoptions != 1 {
+			t.Error("the adoption does not begin after the upload")
+		}
+	})
 }
 
 // bare is a mover of a store in which nothing was done, with six packs on the disk.

@@ -141,8 +141,13 @@ func (s *shared) RemoveIfGivenUp(pack uint64) error {
 	return nil
 }
 
-// withHead calls do, with retries, while it holds the token for the head: one goroutine at a time may use the head.
+// withHead calls do, with retries, while it holds the token for the head.
 func (s *shared) withHead(do func() error) error {
+	return s.holdingHead(func() error { return s.Bucket.Packs.Patiently(s.ctx, do) })
+}
+
+// holdingHead calls do once, while it holds the token for the head: one goroutine at a time may use the head.
+func (s *shared) holdingHead(do func() error) error {
 	select {
 	case s.head <- struct{}{}:
 	default:
@@ -154,7 +159,7 @@ func (s *shared) withHead(do func() error) error {
 		}
 	}
 	defer func() { <-s.head }()
-	return s.Bucket.Packs.Patiently(s.ctx, do)
+	return do()
 }
 
 // decide accepts a decision and waits until it is durable.
