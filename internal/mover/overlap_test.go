@@ -9,6 +9,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/mover"
 	"github.com/aof2/aof/internal/sched"
+	"github.com/aof2/aof/object"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit/livestore"
 )
@@ -94,6 +95,25 @@ func TestAnUploadThatIsDecidedDuringAShipIsNotShippedByIt(t *testing.T) {
 		at := s.Ledger.Location(4)
 		if v, why := s.Mover.Verdict(4); !at.Uploaded || s.Mover.Shipped() == before || v == mover.Spare {
 			t.Errorf("%+v: shipped %d, then %d; %s", at, before, s.Mover.Shipped(), why)
+		}
+	})
+}
+
+// Flushes take turns, so one may fail while the next, which succeeds, has already begun.
+func TestASuccessfulFlushClearsAFailureFromMeanwhile(t *testing.T) {
+	withPacks(t, livestore.Options{}, func(t *testing.T, s store) {
+		_ = s.Mover.Flush(t.Context()) // it asks for a journal tail, which begins with the next checkpoint
+		s.Fill(s.Journal.Lane(1), "d")
+		s.Mover.TellAll()
+		livestore.Pass(time.Minute)
+		s.Append(s.Journal.Lane(1), "e")
+		s.slowDown()
+		flushed := make(chan error, 1)
+		go func() { flushed <- s.Mover.Flush(t.Context()) }()
+		synctest.Wait()
+		s.Mover.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Flush.Err = object.ErrUnavailable })
+		if err := <-flushed; err != nil || s.Mover.Sched.Status().Flush.Err != nil {
+			t.Errorf("the flush returns %v, and the status says %v", err, s.Mover.Sched.Status().Flush.Err)
 		}
 	})
 }

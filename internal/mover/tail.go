@@ -33,7 +33,8 @@ func (m *Mover) Flush(ctx context.Context) error {
 	if errors.Is(err, tail.ErrPacksFirst) || ctx.Err() != nil || m.Journal.Err() != nil {
 		failed = nil
 	}
-	if failed != nil || before != nil { // appends wait for this call, so it usually takes no lock here
+	// Appends wait for this call, so it usually takes no lock here. Another flush may have failed since it began.
+	if failed != nil || m.Sched.Status().Flush.Err != nil {
 		m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
 			if st.Flush = (sched.Trouble{Err: failed, At: m.now()}); IsFenced(failed) {
 				st.ToConfirmBucket = true // that move finds the successor, and ends this life's changes
