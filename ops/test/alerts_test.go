@@ -172,14 +172,18 @@ var incidents = []struct {
 		s.bucket.SetScript(nil)
 		s.pass(time.Minute)
 	}},
-	{name: "the follower loses the bucket", bucket: true, fires: []string{"AofFollowerStuck"}, happens: func(s *scene) {
-		s.store = s.pair()
-		s.serve()
-		s.bucket.SetScript(away)
-		s.pass(10 * time.Minute)
-		s.bucket.SetScript(nil)
-		<-time.After(time.Minute)
-	}},
+	{
+		name: "the follower loses the bucket", bucket: true,
+		fires: []string{"AofFinding", "AofFollowerStuck"}, // AofFinding reports that its data is stale
+		happens: func(s *scene) {
+			s.store = s.pair()
+			s.serve()
+			s.bucket.SetScript(away)
+			s.pass(10 * time.Minute)
+			s.bucket.SetScript(nil)
+			<-time.After(time.Minute)
+		},
+	},
 	{name: "the line to the bucket is full", bucket: true, fires: []string{"AofBucketBehind"}, happens: func(s *scene) {
 		s.pair()
 		s.bucket.SetScript(func(r objecttest.Request) (f objecttest.Fault) {
