@@ -87,6 +87,7 @@ func TestTheComposeServicesSurviveTheLossOfTheStoreVolume(t *testing.T) {
 		if got := run(c, "cat", "orders"); got != want {
 			t.Fatalf("round %d: the stream has %q, want %q", round, got, want)
 		}
+		run(c, "upload") // the first upload probes the bucket, which can take SeaweedFS longer than a shutdown waits
 		stop()
 	}
 }
