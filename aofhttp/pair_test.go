@@ -141,7 +141,9 @@ func TestTheFirstLineSaysWhichMachineCanTakeOver(t *testing.T) {
 			s.t.Helper()
 			now, kinds := s.now()
 			equal(s.t, now.Killed, false)
-			if line := now.Headline(); !strings.HasPrefix(line, begins) || !strings.HasSuffix(line, ends) || kinds != findings {
+			// A request makes the leader read the reports again, and that read may end before or after the response.
+			line, _, _ := strings.Cut(now.Headline(), " (reported ")
+			if !strings.HasPrefix(line, begins) || !strings.HasSuffix(line, ends) || kinds != findings {
 				s.t.Errorf("%q, with the findings %q", line, kinds)
 			}
 		}
