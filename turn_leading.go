@@ -115,7 +115,7 @@ func (l *leading) take(ctx context.Context) error {
 	s, m := l.store, l.store.uploads.mover
 	start := func() {
 		s.journal.GetReady()
-		m.Lead()
+		m.TellAll()
 	}
 	var failure error
 	err := s.coordinator.Await(ctx, start, func(w *coordinator.Wait) bool {

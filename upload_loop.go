@@ -12,6 +12,7 @@ import (
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/mover"
+	"github.com/aof2/aof/internal/sched"
 	"github.com/aof2/aof/internal/tail"
 	"github.com/aof2/aof/internal/tier/cold"
 )
@@ -125,31 +126,34 @@ func newRhythm(u *uploads) *rhythm {
 
 // run uploads until ctx ends. The mover reports failures as events.
 func (r *rhythm) run(ctx context.Context) {
-	for r.due(ctx) {
-		r.began, r.placed = time.Now(), r.store.journal.Order.Placed()
-		since := r.store.opts.Now()
-		o := &outcome{no: r.begun.Load() + 1}
-		if r.unsure && r.asked.At() < o.no {
-			if o.err = r.askBucket(ctx); r.every == 0 {
-				continue
-			}
-		}
-		r.begun.Store(o.no)
-		r.asked.Advance(o.no) // otherwise the mark keeps the channel on which due has waited
-		if o.err == nil {
-			r.upload(ctx, o)
-		}
-		r.retry = min(max(2*r.retry, packsEvery), longestRetry)
-		if r.behind = o.err != nil; !r.behind {
-			r.retry = 0
-			r.whole.Store(since.UnixMilli())
-		}
-		r.ended.Store(o)
-		r.done.Advance(o.no)
-	}
+	sched.Work(ctx.Done(), func() {}, func() sched.Next { return r.next(ctx) })
 	if r.calm != nil {
 		r.calm()
 	}
+}
+
+// do makes the next upload, and publishes its outcome.
+func (r *rhythm) do(ctx context.Context) {
+	r.began, r.placed = time.Now(), r.store.journal.Order.Placed()
+	since := r.store.opts.Now()
+	o := &outcome{no: r.begun.Load() + 1}
+	if r.unsure && r.asked.At() < o.no {
+		if o.err = r.askBucket(ctx); r.every == 0 {
+			return
+		}
+	}
+	r.begun.Store(o.no)
+	r.asked.Advance(o.no) // otherwise the mark keeps the channel on which the worker has waited
+	if o.err == nil {
+		r.upload(ctx, o)
+	}
+	r.retry = min(max(2*r.retry, packsEvery), longestRetry)
+	if r.behind = o.err != nil; !r.behind {
+		r.retry = 0
+		r.whole.Store(since.UnixMilli())
+	}
+	r.ended.Store(o)
+	r.done.Advance(o.no)
 }
 
 // askBucket ends the default rhythm if an earlier version has begun the bucket, or if the bucket is not this store's.
@@ -229,45 +233,33 @@ func (r *rhythm) relieve() {
 	}
 }
 
-// due waits until the next upload is due. It returns false once ctx has ended.
-func (r *rhythm) due(ctx context.Context) bool {
-	next := r.begun.Load() + 1
+// next plans the next upload.
+func (r *rhythm) next(ctx context.Context) (next sched.Next) {
 	records, decisions := r.store.journal.Order.PlacedTail(), r.store.ledger.Changed()
-	for ctx.Err() == nil {
-		var asked, appended, decided <-chan struct{}
-		var timer <-chan time.Time
-		changed, pause := decisions.At(), time.Duration(-1)
-		switch {
-		case r.asked.At() >= next:
-			pause = min(r.retry, askedRetry)
-		case r.behind && r.mover.Tail.Broken():
-			asked, pause = r.asked.Reached(next), r.retry
-		case r.every == 0:
-			asked = r.asked.Reached(next)
-		case r.behind, records.At() > r.placed, r.owes(ctx):
-			asked, pause = r.asked.Reached(next), max(r.every, r.retry)
-		default:
-			asked, appended, decided = r.asked.Reached(next), records.Reached(r.placed+1), decisions.Reached(changed+1)
-		}
-		if pause >= 0 {
-			left := time.Until(r.began.Add(pause))
-			if left <= 0 {
-				return true
-			}
-			timer = time.After(left)
-		}
-		select {
-		case <-asked:
-		case <-appended:
-		case <-decided:
-		case <-timer:
-		case <-ctx.Done():
-		}
-		if appended != nil { // the bucket had every record during that wait
-			r.whole.Store(r.store.opts.Now().UnixMilli())
+	changed, begun, pause := decisions.At(), r.begun.Load(), time.Duration(-1)
+	asked := r.asked.At() > begun
+	switch {
+	case asked:
+		pause = min(r.retry, askedRetry)
+	case r.behind && r.mover.Tail.Broken():
+		pause = r.retry
+	case r.every == 0:
+	case r.behind, records.At() > r.placed, r.owes(ctx):
+		pause = max(r.every, r.retry)
+	default:
+		next.After(records, r.placed)
+		next.After(decisions, changed)
+		next.Woke = func() { r.whole.Store(r.store.opts.Now().UnixMilli()) } // the bucket had every record until now
+	}
+	if pause >= 0 {
+		if next.At = r.began.Add(pause); time.Until(next.At) <= 0 {
+			return sched.Next{Job: func() { r.do(ctx) }}
 		}
 	}
-	return false
+	if !asked {
+		next.After(&r.asked, begun)
+	}
+	return next
 }
 
 // owes reports whether the bucket may lack a decision that a restore needs. The first call of a life with UploadEvery

@@ -5,6 +5,7 @@ import (
 
 	"github.com/aof2/aof/internal/admit"
 	"github.com/aof2/aof/internal/pace"
+	"github.com/aof2/aof/internal/sched"
 )
 
 // set is a set of action kinds, with one bit for each.
@@ -37,24 +38,21 @@ var workers = []worker{
 	{byRetainer, 1 << Retain},
 }
 
-// work plans and acts until the coordinator stops. The worker yields first, so that appends woken by the same change
-// run before it.
+// work runs a worker until the coordinator stops.
 func (c *Coordinator) work(w *worker) {
-	for {
+	sched.Work(c.stop, func() { c.yield(w.name) }, func() sched.Next {
 		c.turns.Add(1)
-		c.yield(w.name)
 		seen, acted := c.cfg.Journal.Changed().At(), c.sched.Acted.At()
-		switch a := c.next(w, seen); {
-		case a.Kind == Sleep:
-			if !c.sleep(w, seen, acted) {
-				return
-			}
-		case c.stopped():
-			return
-		case a.Kind == Remove || c.cfg.Journal.Here() == nil: // otherwise no more decisions are accepted
-			c.do(a, seen)
+		a := c.next(w, seen)
+		if a.Kind == Sleep {
+			return c.sleep(w, seen, acted)
 		}
-	}
+		return sched.Next{Job: func() {
+			if a.Kind == Remove || c.cfg.Journal.Here() == nil { // otherwise no more decisions are accepted
+				c.do(a, seen)
+			}
+		}}
+	})
 }
 
 // next plans a worker's next action. seen is the journal's count of changes. The keeper also tells the journal whether
@@ -93,55 +91,32 @@ func relief(s State, keeps set) admit.Relief {
 // polled, because no event announces it.
 const lookEvery = time.Second
 
-// sleep returns when something has changed since seen, or when the worker's timer fires. It returns false if the
-// coordinator is stopping. The keeper also wakes when another worker has ended an action: appends may be waiting for
-// that action, and a failure does not count as a change. So does the merger while it defers to other workers. One timer
-// serves all deadlines of a worker, so that work due at the same moment is done in a fixed order.
-func (c *Coordinator) sleep(w *worker, seen, acted uint64) bool {
-	if c.stopped() {
-		return false // checked first, so that the worker always ends at the same point
-	}
-	changed := c.cfg.Journal.Changed()
-	var others, unread, chosen <-chan struct{}
-	var disk time.Time // zero is never
+// sleep makes a worker sleep until something has changed since seen, or until its next deadline. The keeper also wakes
+// when another worker has ended an action: appends may be waiting for that action, and a failure does not count as a
+// change. So does the merger while it defers to other workers. One timer serves all deadlines of a worker, so that work
+// due at the same moment is done in a fixed order.
+func (c *Coordinator) sleep(w *worker, seen, acted uint64) sched.Next {
+	next := sched.Next{At: c.looksAt(w)}
+	next.After(c.cfg.Journal.Changed(), seen)
 	if w.name == byKeeper || w.name == byMerger && c.merging.defers {
-		others = c.sched.Acted.Reached(acted + 1)
+		next.After(&c.sched.Acted, acted)
 	}
-	if w.name == byKeeper {
-		unread = c.nextUnread
-		if c.awaitsMerger {
-			chosen = c.choices.Reached(seen)
-		}
-		if c.cfg.Journal.Room.AwaitsDisk() {
-			disk = time.Now().Add(lookEvery)
+	if w.name != byKeeper {
+		return next
+	}
+	next.On(c.nextUnread)
+	if c.awaitsMerger {
+		next.On(c.choices.Reached(seen))
+	}
+	if c.cfg.Journal.Room.AwaitsDisk() {
+		disk := time.Now().Add(lookEvery)
+		next.At, next.Woke = pace.Earliest(next.At, disk), func() {
+			if isPast(disk) && !c.stopped() {
+				c.cfg.Journal.Room.LookAtDisk()
+			}
 		}
 	}
-	var timer <-chan time.Time
-	if at := pace.Earliest(disk, c.looksAt(w)); !at.IsZero() {
-		t := time.NewTimer(time.Until(at))
-		defer t.Stop()
-		timer = t.C
-	}
-	select {
-	case <-changed.Reached(seen + 1):
-		if !changed.Ended() {
-			return true
-		}
-		<-c.stop
-	case <-timer:
-		if isPast(disk) {
-			c.cfg.Journal.Room.LookAtDisk()
-		}
-		return true
-	case <-others:
-		return true
-	case <-unread:
-		return true
-	case <-chosen:
-		return true
-	case <-c.stop:
-	}
-	return false
+	return next
 }
 
 // looksAt returns when a worker may have work even if nothing changes. The zero time means never.

@@ -165,7 +165,6 @@ func (cs *Copies) MayRemove(st *sched.State, at catalog.Location, pack uint64) V
 	v := cs.Judge(st, at, pack)
 	if (v == unconfirmed || v == bucketUnanswered) && !slices.Contains(st.ToConfirm, pack) {
 		st.ToConfirm = append(st.ToConfirm, pack)
-		cs.Wake()
 	}
 	return v
 }
@@ -203,10 +202,7 @@ func (cs *Copies) BucketConfirmed(st *sched.State) bool {
 	if cs.within(st.BucketSeen, bucketConfirmHolds) {
 		return true
 	}
-	if !st.ToConfirmBucket {
-		st.ToConfirmBucket = true
-		cs.Wake()
-	}
+	st.ToConfirmBucket = true
 	return false
 }
 

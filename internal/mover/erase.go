@@ -78,7 +78,6 @@ func (cs *Copies) Awaits(c *catalog.Catalog) (n int) {
 func (m *Mover) HurryErasing() (end func()) {
 	add := func(n int) {
 		m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) { st.Hurried += n })
-		m.Wake()
 	}
 	add(1)
 	return func() { add(-1) }

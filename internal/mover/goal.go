@@ -11,8 +11,8 @@ import (
 // Goal is what a caller waits for that wants everything up to some moment in the bucket. Later records are left out,
 // because they may never stop coming.
 type Goal struct {
-	File uint64 // the last hot file whose records are to be in the bucket
-	told uint64 // the last decision to ship; 0 until those records are uploaded
+	File uint64           // the last hot file whose records are to be in the bucket
+	told sched.Checkpoint // zero until those records are uploaded
 }
 
 // Left reports whether work is left before the goal is reached: packs to upload, decisions to ship, or objects in doubt
@@ -31,10 +31,9 @@ func (cs *Copies) left(c *catalog.Catalog, st *sched.State, goal *Goal, cutting 
 		}
 		waiting = st.Packs.Of(pack).Lost == nil && c.Weight(pack).Oldest <= goal.File
 	}
-	if !waiting && !cutting && goal.told == 0 {
+	if !waiting && !cutting && goal.told == (sched.Checkpoint{}) {
 		goal.told = owes(c, st)
 	}
-	goal.told = reachable(c, st, goal.told)
 	var skipped []uint64
 	for pack, p := range st.Packs.All() {
 		if f, _ := c.PackFile(pack); !f.Needed {
@@ -55,5 +54,5 @@ func (cs *Copies) left(c *catalog.Catalog, st *sched.State, goal *Goal, cutting 
 	}
 	// Until an adoption begins, shipped may be the result of a move from before the request for it.
 	waiting = waiting || st.Adopt || cs.isOutdated(c, st)
-	return waiting || goal.told > st.Shipped || st.Looked && cs.Bucket.Head.State().Lost(), lost
+	return waiting || goal.told.Pending(&st.Status) || st.Looked && cs.Bucket.Head.State().Lost(), lost
 }

@@ -114,7 +114,6 @@ func (hy *Hydrator) Wish(k WishKey, sizes map[uint64]int64, order []uint64, hold
 			w.Done.End()
 		}
 	})
-	hy.Wake()
 	return &Wish{hy, w}
 }
 

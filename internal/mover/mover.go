@@ -116,7 +116,9 @@ func (m *Mover) Retry() {
 // Start starts the goroutines.
 func (m *Mover) Start() {
 	for i := range porters {
-		m.workers.Go(func() { m.work(&porters[i]) })
+		p, r := &porters[i], &retries{m: m}
+		yield := func() { m.Yield(p.name) }
+		m.workers.Go(func() { sched.Work(m.ctx.Done(), yield, func() sched.Next { return m.plan(p, r) }) })
 	}
 	m.workers.Go(func() { m.Tail.Run(m.ctx) })
 	m.workers.Go(m.sweepStrays)
@@ -135,34 +137,24 @@ func (m *Mover) Stop() {
 // the note cannot be written, the next life does not wait for these puts.
 func (m *Mover) NoteLanding() { _ = m.Bucket.Home.Leave(notes.Landing(m.Bucket.Packs.Landing())) }
 
-// work plans and acts until it is stopped.
-func (m *Mover) work(p *porter) {
+// plan plans the next move of a goroutine.
+func (m *Mover) plan(p *porter, r *retries) sched.Next {
+	m.turns.Add(1)
+	r.forget()
 	owns := p.does.has(Claim)
-	r := retries{m: m}
-	for {
-		m.turns.Add(1)
-		m.Yield(p.name)
-		if m.ctx.Err() != nil {
-			return // a request that is begun now may or may not be sent
-		}
-		r.forget()
-		acted, woken := m.Sched.Acted.At(), m.woken.At()
-		r.planned, r.changed = time.Now(), m.Ledger.Changed().At()
-		if owns && !m.owner.beginAdopting() {
-			m.rest(owns, &r, time.Time{}, acted, woken)
-			continue
-		}
-		s, again := m.state(p, &r)
-		if owns && s.Claimed {
-			_ = m.Bucket.Home.Save() // if this fails, the next life begins its wait anew
-		}
-		move := Plan(s, p.does)
-		if move.Kind == Rest {
-			m.rest(owns, &r, again, acted, woken)
-			continue
-		}
-		m.do(move, &r)
+	r.acted, r.asked = m.Sched.Acted.At(), m.Sched.Asked.At()
+	r.planned, r.changed = time.Now(), m.Ledger.Changed().At()
+	if owns && !m.owner.beginAdopting() {
+		return m.rest(owns, r, time.Time{})
 	}
+	s, again := m.state(p, r)
+	if owns && s.Claimed {
+		_ = m.Bucket.Home.Save() // if this fails, the next life begins its wait anew
+	}
+	if move := Plan(s, p.does); move.Kind != Rest {
+		return sched.Next{Job: func() { m.do(move, r) }}
+	}
+	return m.rest(owns, r, again)
 }
 
 // ByMover is the name of the goroutine that takes the bucket.
@@ -210,7 +202,8 @@ func (m *Mover) gather(c *catalog.Catalog, st *sched.State, p *porter, s *State)
 	}
 	owed := owes(c, st)
 	s.Fenced, s.Seen, s.Probed, s.Claimed = st.Fenced != nil, st.Looked, st.Probed, st.Claimed
-	s.Known, s.Owes, s.ToConfirmBucket = st.Looked || owed == 0, owed > st.Shipped, st.ToConfirmBucket
+	s.Known, s.Owes = st.Looked || owed == sched.Checkpoint{}, owed.Pending(&st.Status)
+	s.ToConfirmBucket = st.ToConfirmBucket
 	s.ToUpload = firstInOrder(c, st, toUpload(c, st))
 	s.Lacks = st.Behind && lacksObjects(c, st) || m.Copies.uploadsFirst(c, st)
 	if p.does.has(Claim) {

@@ -102,8 +102,8 @@ func (o *owner) claim() (string, error) {
 // earlier decisions are shipped.
 func (m *Mover) Adopt() {
 	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
-		st.Adopt, st.Wanted = true, max(1, c.LastSeq()) // the first decision may be the claim
-		st.Fenced, st.Looked, st.Claimed, st.Shipped = nil, false, false, 0
+		st.Adopt, st.Checkpoint = true, everything(c)
+		st.Fenced, st.Looked, st.Claimed, st.Wrote, st.Shipped = nil, false, false, false, 0
 	})
 	m.Retry()
 }
@@ -121,7 +121,7 @@ func (o *owner) beginAdopting() (begins bool) {
 		o.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
 			if begins = st.Sending == 0; begins {
 				st.Adopt, st.Adoptions = false, st.Adoptions+1
-				st.Looked, st.Claimed, st.Shipped = false, false, 0 // a move may have ended since
+				st.Looked, st.Claimed, st.Wrote, st.Shipped = false, false, false, 0 // a move may have ended since
 			}
 		})
 		if begins {

@@ -101,7 +101,7 @@ func TestTheOwnerRestsIfItLeadsAlready(t *testing.T) {
 		if synctest.Wait(); !s.Mover.Leads() {
 			t.Fatal("the bucket is not taken")
 		}
-		s.Mover.Lead()
+		s.Mover.TellAll()
 		synctest.Wait()
 	})
 }
@@ -118,7 +118,7 @@ func TestAGoalIsReachedIfLeadComesDuringTheClaim(t *testing.T) {
 		s.Create("s")
 		s.Mover.TellAll()
 		synctest.Wait() // the claim is decided, and on its way to the bucket
-		s.Mover.Lead()
+		s.Mover.TellAll()
 		var goal mover.Goal
 		before, _ := s.Mover.Left(&goal, false)
 		close(head)
@@ -136,7 +136,7 @@ func TestALateLeadDoesNotOweTheNextDecision(t *testing.T) {
 		s.Create("s")
 		s.Mover.TellAll()
 		synctest.Wait()
-		s.Mover.Lead()
+		s.Mover.TellAll()
 		synctest.Wait()
 		end, first := s.Journal.FirstPlaces()
 		s.Decide(catalog.Began{End: end, Place: first, Life: 1})

@@ -22,6 +22,8 @@ type retries struct {
 	pauses  int       // failures since the last success
 	planned time.Time // when the state for the last plan was gathered
 	changed uint64    // the ledger's last change at that time
+	acted   uint64    // Scheduler.Acted at that time
+	asked   uint64    // Scheduler.Asked at that time
 	tried   time.Time // when the last move was tried
 	again   time.Time // when failed moves are retried
 	soon    time.Time // the same, while appends find no room
@@ -102,37 +104,22 @@ func (m *Mover) ownerDue(st *sched.State, planned time.Time) time.Time {
 	return at
 }
 
-// rest sleeps until a worker has acted, a decision or a request has come, failed moves may be retried, or the time
-// due has come.
-func (m *Mover) rest(owns bool, r *retries, due time.Time, acted, woken uint64) {
+// rest makes a goroutine sleep until a worker has acted, a decision or a request has come, failed moves may be retried,
+// or the time due has come.
+func (m *Mover) rest(owns bool, r *retries, due time.Time) sched.Next {
+	next := sched.Next{At: due}
 	if r.failed != [moves]bool{} {
 		retry, _ := r.at()
-		due = pace.Earliest(due, retry)
+		next.At = pace.Earliest(due, retry)
 	}
-	var again <-chan time.Time
-	if !due.IsZero() {
-		t := time.NewTimer(time.Until(due))
-		defer t.Stop()
-		again = t.C
+	next.After(&m.Sched.Acted, r.acted)
+	next.After(&m.Sched.Asked, r.asked)
+	next.After(&m.asks, r.heard)
+	if owns && m.owner.late.IsZero() && m.Shipped() != 0 { // a new decision starts the time for its checkpoint
+		next.After(m.Ledger.Changed(), r.changed)
 	}
-	var changes <-chan struct{}
-	if owns {
-		changes = m.owner.changes(r.changed)
+	if m.Journal.Err() == nil {
+		next.On(m.Journal.Failed())
 	}
-	done, broken := m.Sched.Acted.Reached(acted+1), m.Journal.Failed()
-	if m.Journal.Err() != nil {
-		broken = nil
-	}
-	select {
-	case <-broken:
-	case <-m.ctx.Done():
-	case <-m.asks.Reached(r.heard + 1):
-	case <-m.woken.Reached(woken + 1):
-	case <-changes:
-	case <-again:
-	case <-done:
-		if m.Sched.Acted.Ended() {
-			<-m.ctx.Done()
-		}
-	}
+	return next
 }

@@ -66,7 +66,6 @@ type shared struct {
 	cancel context.CancelFunc
 	head   chan struct{} // the token for the head of the bucket
 	asks   mark.Mark     // counts how often another attempt was asked for
-	woken  mark.Mark     // counts calls of Wake
 }
 
 func newShared(cfg Config) *shared {
@@ -87,8 +86,8 @@ func newShared(cfg Config) *shared {
 // Context is that of every request to the bucket. It ends when the mover stops.
 func (s *shared) Context() context.Context { return s.ctx }
 
-// Wake makes the mover look again.
-func (s *shared) Wake() { s.woken.Advance(s.woken.At() + 1) }
+// Wake makes the mover plan again after a change to a pack or the bucket. Requests in sched.State need no call.
+func (s *shared) Wake() { s.Sched.Asked.Advance(s.Sched.Asked.At() + 1) }
 
 func (s *shared) nowMs() int64 { return s.Now().UnixMilli() }
 

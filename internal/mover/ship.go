@@ -27,28 +27,33 @@ func (o *owner) isLate(c *catalog.Catalog, st *sched.State) bool {
 	return false
 }
 
-// changes is closed once there is a decision to ship after seen. It is nil if a ship is scheduled already, or no
-// earlier ship is known.
-func (o *owner) changes(seen uint64) <-chan struct{} {
-	if !o.late.IsZero() || o.Shipped() == 0 {
-		return nil
-	}
-	return o.Ledger.Changed().Reached(seen + 1)
-}
-
 // Tell makes the mover ship decisions about streams at once, instead of with the next upload.
 func (m *Mover) Tell() {
-	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) { st.Wanted = max(st.Wanted, c.Changed()) })
-	m.Wake()
+	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
+		st.Checkpoint = st.Checkpoint.With(sched.Checkpoint{Upto: c.Changed()})
+	})
+}
+
+// TellAll makes the mover claim the bucket and checkpoint all decisions at once, even if the store is empty. The
+// journal tail can then continue after the sealed files, and the chain of an earlier instance becomes superfluous.
+func (m *Mover) TellAll() {
+	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) { st.Checkpoint = everything(c) })
+}
+
+func everything(c *catalog.Catalog) sched.Checkpoint {
+	return sched.Checkpoint{Upto: c.LastSeq(), Claim: true}
+}
+
+// Leads reports whether this life has taken the bucket, and another machine could restore the store from it.
+func (m *Mover) Leads() bool {
+	status := m.Sched.Status()
+	return status.Claimed && status.Shipped > 0
 }
 
 // Renew makes the mover ship snapshots until the bucket holds no state of the catalog from before decision seq. It
 // returns the keys of the objects that still hold such a state, or may.
 func (m *Mover) Renew(st *sched.State, seq uint64) (before []string) {
-	if st.Renews < seq {
-		st.Renews = seq
-		m.Wake()
-	}
+	st.Renews = max(st.Renews, seq)
 	state := m.Bucket.Head.State()
 	return append(m.toRenew(st), state.OldKeys()...)
 }
@@ -65,19 +70,9 @@ func (s *shared) toRenew(st *sched.State) []string {
 	return state.Before(st.Renews)
 }
 
-// owes is the last decision that the bucket is to be told of, 0 when there is none.
-func owes(c *catalog.Catalog, st *sched.State) uint64 {
-	st.Wanted = reachable(c, st, st.Wanted) // otherwise the next decision would be owed, unnoticed
-	return max(c.Owed(), st.Wanted)
-}
-
-// reachable limits seq to what a ship can reach. Lead and TellAll count the claim as a decision to come, although
-// it may be decided already.
-func reachable(c *catalog.Catalog, st *sched.State, seq uint64) uint64 {
-	if st.Claimed {
-		return min(seq, c.LastSeq())
-	}
-	return seq
+// owes returns the checkpoint that callers have requested or that the catalog needs.
+func owes(c *catalog.Catalog, st *sched.State) sched.Checkpoint {
+	return st.Checkpoint.With(sched.Checkpoint{Upto: c.Owed()})
 }
 
 // isOutdated reports whether a ship is owed because the head lists an object as missing that the bucket does not

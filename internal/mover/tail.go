@@ -38,7 +38,6 @@ func (m *Mover) Flush(ctx context.Context) error {
 		m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
 			if st.Flush = (sched.Trouble{Err: failed, At: m.now()}); IsFenced(failed) {
 				st.ToConfirmBucket = true // that move finds the successor, and ends this life's changes
-				m.Wake()
 			}
 		})
 	}
@@ -59,17 +58,6 @@ func (m *Mover) LookAll(ctx context.Context) error {
 	defer context.AfterFunc(m.ctx, cancel)()
 	head := m.Bucket.Head.State().Head
 	return m.Tail.Recall(ctx, &head)
-}
-
-// TellAll makes the mover ship all decisions at once, also those about files. The tail can then continue behind the
-// sealed files, and its older pieces become superfluous.
-func (m *Mover) TellAll() {
-	m.Sched.Update(func(c *catalog.Catalog, st *sched.State) {
-		if st.Wanted = c.LastSeq(); !st.Claimed && st.Shipped == st.Wanted {
-			st.Wanted++ // the claim, without which the chain of an earlier life stays
-		}
-	})
-	m.Wake()
 }
 
 // inherit finds the end of the chain that an earlier life has left in the head. If the chain has records that this

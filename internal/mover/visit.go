@@ -29,18 +29,14 @@ const (
 // watched notes a call of Visit, and reports whether the caller is a watcher. For a watcher, failed moves are retried
 // once more, unless the bucket has denied an upload: that pack is not sent again.
 func (m *Mover) watched() (is bool) {
-	hurries := false
 	m.Sched.Update(func(_ *catalog.Catalog, st *sched.State) {
 		v := &st.Visits
 		is, v.Asked = m.within(v.Asked, watches), m.now()
 		fails := st.Moves.Failure() != nil && !errors.Is(st.Moves[Upload], object.ErrDenied)
-		if hurries = is && fails && !m.within(v.Hurried, watchHolds); hurries {
+		if is && fails && !m.within(v.Hurried, watchHolds) {
 			v.Hurried = m.now()
 		}
 	})
-	if hurries {
-		m.Wake() // only now, because retries reads the published status
-	}
 	return is
 }
 
@@ -101,10 +97,7 @@ func (m *Mover) visited(st *sched.State, there, away time.Duration) (known bool,
 	case v.Err == nil && m.within(v.Met, there), v.Err != nil && m.within(v.Missed, away):
 		return true, v.Err
 	}
-	if !v.Wanted {
-		v.Wanted = true
-		m.Wake()
-	}
+	v.Wanted = true
 	return false, nil
 }
 

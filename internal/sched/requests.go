@@ -2,6 +2,7 @@ package sched
 
 import (
 	"slices"
+	"time"
 
 	"github.com/aof2/aof/internal/mark"
 	"github.com/aof2/aof/internal/segment"
@@ -9,7 +10,8 @@ import (
 
 // Requests is the work that callers have asked for.
 type Requests struct {
-	Wanted  uint64 // the decision up to which a checkpoint is wanted
+	Checkpoint Checkpoint // covers all requests for a checkpoint so far
+
 	Renews  uint64 // snapshots in the bucket from before this decision are to be replaced
 	First   uint64 // packs with records of journal files below this one are uploaded before the next checkpoint
 	Adopt   bool   // the bucket is to be adopted
@@ -22,6 +24,40 @@ type Requests struct {
 	Evictions []*Eviction
 	Forgets   []*Forget
 	Repair    Repair
+}
+
+// Checkpoint is a request for a checkpoint. It never refers to a decision that is still to be made.
+type Checkpoint struct {
+	Upto  uint64 // the checkpoint must include this decision
+	Claim bool   // this instance must have written it, and so must have claimed the bucket
+}
+
+// With returns the request that covers both.
+func (c Checkpoint) With(other Checkpoint) Checkpoint {
+	return Checkpoint{max(c.Upto, other.Upto), c.Claim || other.Claim}
+}
+
+// Pending reports whether the bucket still lacks the checkpoint.
+func (c Checkpoint) Pending(s *Status) bool { return c.Upto > s.Shipped || c.Claim && !s.Wrote }
+
+// demand summarises the state from which the mover's workers derive their jobs. They are woken whenever it changes.
+type demand struct {
+	checkpoint                Checkpoint
+	renews                    uint64
+	erasing, confirms, wishes int
+	adopt, visit, bucket      bool
+	hurried                   time.Time
+}
+
+func (st *State) demand() demand {
+	d := demand{
+		checkpoint: st.Checkpoint, renews: st.Renews, erasing: st.Hurried, confirms: len(st.ToConfirm),
+		adopt: st.Adopt, visit: st.Visits.Wanted, bucket: st.ToConfirmBucket, hurried: st.Visits.Hurried.Time,
+	}
+	for _, w := range st.Wishes {
+		d.wishes += 1 + w.Holds
+	}
+	return d
 }
 
 // WishKey names the records that a caller wants hydrated, so that a repeated call gets the result of the first.

@@ -10,7 +10,9 @@
 package sched
 
 import (
+	"bytes"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ledger"
@@ -21,10 +23,12 @@ import (
 type Scheduler struct {
 	Acted mark.Mark // follows State.ActionCount, after the lock is released
 	Moved mark.Mark // follows State.MoveCount, likewise
+	Asked mark.Mark // advances when there may be new work for the mover
 
 	ledger *ledger.Ledger
 	state  State
 	status atomic.Pointer[Status]
+	demand demand // as of the last update
 }
 
 // New returns the scheduler of a store in which no job has run yet. It must be called before the first decision.
@@ -35,7 +39,8 @@ func New(l *ledger.Ledger) *Scheduler {
 	return s
 }
 
-// Update calls f under the ledger's lock, and then publishes the status. f must not keep its arguments.
+// Update calls f under the ledger's lock, and then publishes the status. If f has changed a request, Update wakes the
+// mover's workers. f must not keep its arguments.
 func (s *Scheduler) Update(f func(*catalog.Catalog, *State)) {
 	s.ledger.Read(func(c *catalog.Catalog) {
 		f(c, &s.state)
@@ -59,6 +64,15 @@ func (s *Scheduler) Status() *Status { return s.status.Load() }
 
 func (s *Scheduler) publish() {
 	s.state.prune()
-	status := s.state.Status
-	s.status.Store(&status)
+	if old := s.status.Load(); old == nil || !bytes.Equal(bytesOf(old), bytesOf(&s.state.Status)) {
+		s.status.Store(new(s.state.Status))
+	}
+	if now := s.state.demand(); now != s.demand {
+		s.demand = now
+		s.Asked.Advance(s.Asked.At() + 1)
+	}
 }
+
+// bytesOf returns the memory of a status. Most updates change nothing, and comparing the memory spares them a copy of
+// almost 2 KB under the lock that commits need. The operator == cannot compare maps, and panics on some errors.
+func bytesOf(s *Status) []byte { return unsafe.Slice((*byte)(unsafe.Pointer(s)), unsafe.Sizeof(*s)) }

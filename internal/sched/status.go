@@ -22,6 +22,7 @@ type Status struct {
 	Looked    bool  // this instance has read the manifest, so Shipped is valid
 	Probed    bool  // the bucket has passed the probe
 	Claimed   bool  // this instance has claimed the bucket
+	Wrote     bool  // it has written a checkpoint with that claim
 	Fenced    error // why this instance may no longer change the bucket
 	Adoptions int   // how many adoptions of the bucket were begun
 
@@ -102,7 +103,7 @@ func (s *Status) AddUnshipped(pack, seq uint64) { s.Unshipped = with(s.Unshipped
 
 // SetShipped records a checkpoint of the decisions up to seq, which began while the journal file open was open.
 func (s *Status) SetShipped(seq, open uint64) {
-	s.Shipped, s.ToldOpen, s.Behind = seq, open, false
+	s.Shipped, s.ToldOpen, s.Behind, s.Wrote = seq, open, false, true
 	s.Unshipped = without(s.Unshipped, func(pack uint64) bool { return s.Unshipped[pack] <= seq })
 }
 
