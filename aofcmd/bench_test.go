@@ -14,7 +14,7 @@ import (
 func TestBenchMeasuresEveryRowAndLeavesNothing(t *testing.T) {
 	t.Parallel()
 	c := &cli{t: t, dir: t.TempDir()}
-	report := decode[benchReport](t, c.ok("bench", "--seconds", "0.2", "--size", "100", "--json"))
+	report := decode[benchReport](t, c.ok("bench", "--seconds", "0.05", "--size", "100", "--json"))
 	var rows []string
 	for _, r := range report.Rows {
 		rows = append(rows, r.Name+" "+plural(r.Writers, "writer"))

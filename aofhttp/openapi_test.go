@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/aof2/aof/aofhttp"
@@ -39,11 +40,17 @@ type schema struct {
 	Required   []string
 }
 
-func describedBy(t *testing.T, h *aofhttp.Handler) (d description) {
+// described is the OpenAPI description, which is the same for all handlers and expensive to build for each response.
+var described atomic.Pointer[description]
+
+func describedBy(t *testing.T, h *aofhttp.Handler) description {
 	t.Helper()
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "/v1/openapi.json", nil))
-	return decode[description](t, w.Body.String())
+	if described.Load() == nil {
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "/v1/openapi.json", nil))
+		described.Store(new(decode[description](t, w.Body.String())))
+	}
+	return *described.Load()
 }
 
 // conforms compares a good answer with what the description says of it. Fields that it does not have are wrong too.

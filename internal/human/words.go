@@ -52,6 +52,9 @@ func Command(command string, names []string, flags ...string) string {
 // Visible makes a text safe for one line of a terminal or a log. It writes the bytes of control characters, marks of
 // direction, line separators and invalid UTF-8 as \xNN.
 func Visible(text string) string {
+	if !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return text
+	}
 	var b strings.Builder
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)

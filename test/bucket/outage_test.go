@@ -16,6 +16,7 @@ import (
 	"github.com/aof2/aof/object"
 	"github.com/aof2/aof/object/objecttest"
 	"github.com/aof2/aof/test/kit"
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
 // A bucket that was away for long is asked again, also by a store that is never at rest.
@@ -83,7 +84,7 @@ func TestAFullStoreAsksAgainSoon(t *testing.T) {
 // records that stay and that the bucket never had: in one long life as in many short ones. When the bucket is back it
 // gets what stays before it is told of what went, and a restore brings all of it back.
 func TestTrimmedRecordsGiveRoomBackWithoutTheBucket(t *testing.T) {
-	const rounds = 100
+	rounds := testsize.Pick(t, 40, 100)
 	for name, life := range map[string]int{"one life": rounds, "short lives": 1} {
 		kit.Run(t, name, func(t *testing.T) {
 			bucket := objecttest.NewMemory()

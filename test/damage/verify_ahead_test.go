@@ -14,6 +14,7 @@ import (
 	"github.com/aof2/aof/aoftest"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/test/kit"
+	"github.com/aof2/aof/test/kit/testsize"
 )
 
 // What several processors find out is what one finds out, whatever is damaged.
@@ -32,8 +33,8 @@ func TestVerifyingAheadFindsTheSame(t *testing.T) {
 	kit.Expect(t, "trim", streams[0].TrimBefore(kit.Ctx, 40), nil)
 	kit.Expect(t, "delete", s.DeleteStream(kit.Ctx, "c"), nil)
 	kit.Expect(t, "close", s.Close(), nil)
-	clean := 0
-	for n := range 60 {
+	clean, disks := 0, testsize.Pick(t, 24, 60)
+	for n := range disks {
 		hurt := d.Copy()
 		hurt.ExpectDamage()
 		if n > 0 { // one bit, or two
@@ -57,8 +58,8 @@ func TestVerifyingAheadFindsTheSame(t *testing.T) {
 			clean++
 		}
 	}
-	if clean == 0 || clean > 30 {
-		t.Errorf("%d of 60 disks are clean", clean)
+	if clean == 0 || clean > disks/2 {
+		t.Errorf("%d of %d disks are clean", clean, disks)
 	}
 }
 

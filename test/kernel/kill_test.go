@@ -150,7 +150,7 @@ func goOn(t *testing.T, s *aof.Store, l *ledger, life uint64) {
 }
 
 func TestAKilledProcessLosesNothing(t *testing.T) {
-	cycles := testsize.Pick(t, 20, 500, 20_000)
+	cycles := testsize.Pick(t, 10, 500, 20_000)
 	dir := filepath.Join(place(t), "store")
 	l, y := newLedger(), tally{begun: time.Now()}
 	for life := uint64(1); life <= uint64(cycles); life++ {

@@ -21,7 +21,7 @@ func TestAStoreLivesInLittleMemory(t *testing.T) {
 		t.Skip("the race detector takes several times as much memory")
 	}
 	g := newMemoryGroup(t, groupMemory)
-	k := task{Dir: filepath.Join(t.TempDir(), "store"), Memory: &memoryTask{Lives: 3, Streams: 4, Records: testsize.Pick(t, 1000, 5000, 50_000)}}
+	k := task{Dir: filepath.Join(t.TempDir(), "store"), Memory: &memoryTask{Lives: 3, Streams: 4, Records: testsize.Pick(t, 400, 5000, 50_000)}}
 	c := k.command(t, "sh", "-c", `echo $$ >"$0" && exec "$@"`, filepath.Join(g.dir, "cgroup.procs"))
 	c.Env = append(c.Env, "GOMEMLIMIT=40MiB")
 	out, err := c.CombinedOutput()

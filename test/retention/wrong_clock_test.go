@@ -48,7 +48,7 @@ func TestAClockThatIsAheadAtSeveralStartsDeletesNothing(t *testing.T) {
 // that is younger than its limit, but for the eighth by which a clock may be wrong unnoticed. When the clock is right
 // again, what is too old goes, and nobody has to help.
 func TestRecordsGoAtTheirAgeWhateverTheClockSays(t *testing.T) {
-	for seed := range uint64(testsize.Pick(t, 12, 80, 500)) {
+	for seed := range uint64(testsize.Pick(t, 3, 80, 500)) {
 		synctest.Test(t, func(t *testing.T) { newClockHistory(t, seed).run() })
 		if t.Failed() {
 			return

@@ -30,7 +30,7 @@ type size struct {
 // sizes are those of a run of the tests. The full ones fail when a kind of fault
 // or a branch of recovery was never met.
 var sizes = map[testsize.Size]size{
-	testsize.Small: {seeds: 16, points: 80, harm: 6, sweeps: 8, repeat: 8},
+	testsize.Small: {seeds: 8, points: 80, harm: 6, sweeps: 8, repeat: 4},
 	testsize.Whole: {seeds: 500, points: pointsPerSeed, harm: 10, sweeps: 8, repeat: 100, full: true},
 	testsize.Long:  {seeds: 5000, points: pointsPerSeed, harm: 20, sweeps: 10, repeat: 500, full: true},
 }

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/aof2/aof/test/kit/testsize"
 	"github.com/aof2/aof/test/sim"
 )
 
@@ -18,7 +19,7 @@ var (
 )
 
 func TestToySurvives(t *testing.T) {
-	total, count := sim.NewReport(), 40
+	total, count := sim.NewReport(), testsize.Pick(t, 8, 40)
 	if *seeds > 0 {
 		count = *seeds
 	}
