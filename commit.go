@@ -9,6 +9,7 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/segment"
+	"github.com/aof2/aof/internal/state"
 )
 
 // Commit is an atomic, conditional append to one or more streams. After any crash, restore or failover, either all of
@@ -16,8 +17,18 @@ import (
 // not exceed Options.MaxBatch, and must fit into one journal file along with the streams that they create.
 type Commit struct {
 	If     []Condition // all must hold
-	Append []Part      // at least one; a stream may have several
+	Append []Part      // at least one, unless Progress is set; a stream may have several
 	Ack    Ack         // only for Store.Commit
+
+	// IdempotencyKey makes the commit safe to retry. While the store remembers the key (see Options.KeyAge), another
+	// commit with it appends nothing and returns the first receipt, whether or not its conditions hold. If its records
+	// differ, the error is ErrKeyReused. A key has at most MaxIdempotencyKey bytes; "" means none.
+	IdempotencyKey string
+	// Request, if not nil, is compared instead of the records. Use it if a retry may produce different records.
+	Request []byte
+
+	// Progress moves the position of a consumer in the same commit. [Consume] sets it. It excludes IdempotencyKey.
+	Progress *Progress
 
 	// Groups is for a program that forwards several commits of another store as one. It lists the number of records in
 	// each original commit, in order; each remaining record forms its own group. Record.Commit then describes the
@@ -34,18 +45,6 @@ type Part struct {
 	// MustExist prevents the part from creating its stream. If the stream does not exist, the commit fails with
 	// ErrNotFound, whether or not its conditions hold.
 	MustExist bool
-}
-
-// Receipt reports where the records of a Commit were appended.
-type Receipt struct {
-	Parts []PartReceipt // in the order of Commit.Append
-}
-
-// PartReceipt reports where the records of a Part were appended.
-type PartReceipt struct {
-	Stream      string
-	First, Last Seq
-	Cursor      Cursor // right after Last
 }
 
 // CommitRef identifies the Commit to which a record belongs.
@@ -68,19 +67,29 @@ func commitOf(rec *segment.Record) CommitRef {
 // The records become durable together, so WaitDurable for any of them waits for all.
 //
 // It returns a *ConditionError if a condition does not hold, and ErrInvalid if there is no part, a part has no record,
-// a name is invalid, or two conditions contradict each other. The other errors are those of [Stream.TryAppend] and
-// [Store.CreateStream].
+// a name is invalid, or two conditions contradict each other. With an IdempotencyKey, it returns ErrKeyReused, ErrTooMany
+// if Options.MaxKeys is reached, and BlockHydration while the keys are being read after Open. The other errors are
+// those of [Stream.TryAppend] and [Store.CreateStream].
 func (s *Store) TryCommit(c *Commit) (Receipt, error) {
 	m, err := newCommitting(&s.opts, c)
 	if err != nil {
 		return Receipt{}, err
 	}
+	return s.tryCommit(m)
+}
+
+func (s *Store) tryCommit(m *committing) (Receipt, error) {
 	wr, err := s.tryLeader()
-	if err != nil {
-		return Receipt{}, err
+	if err == nil {
+		err = m.bind(wr, state.Origin{})
 	}
-	m.bind(wr)
-	if _, err := m.try(nil); err != nil {
+	if err == nil && m.table != nil {
+		err = cmp.Or(wr.use(context.Background()), m.table.tryLoad())
+	}
+	if err == nil {
+		_, err = m.try(nil)
+	}
+	if err != nil {
 		return Receipt{}, err
 	}
 	return m.receipt(), nil
@@ -91,25 +100,33 @@ func (s *Store) TryCommit(c *Commit) (Receipt, error) {
 // conditions again.
 //
 // An *UnsettledError is returned together with the receipt, and names the records of the first part. The whole commit
-// was accepted, so do not repeat it. After any other error (the context's, or one of TryCommit except ErrWouldBlock),
+// was accepted, so repeat it only with an IdempotencyKey. A repeat returns when the first commit has reached c.Ack.
+// After any other error (the context's, or one of TryCommit except ErrWouldBlock),
 // nothing was appended. AckBucket is refused in the same cases as by [Stream.AppendBatch].
 func (s *Store) Commit(ctx context.Context, c *Commit) (Receipt, error) {
 	m, err := newCommitting(&s.opts, c)
 	if err != nil {
 		return Receipt{}, err
 	}
-	if c.Ack > AckBucket { // a follower does not wait with a commit that the leader would refuse
-		return Receipt{}, errAckLevel(c.Ack)
+	return s.commit(ctx, m)
+}
+
+func (s *Store) commit(ctx context.Context, m *committing) (Receipt, error) {
+	ack := m.asked.Ack
+	if ack > AckBucket { // a follower does not wait with a commit that the leader would refuse
+		return Receipt{}, errAckLevel(ack)
 	}
 	wr, err := s.leader(ctx)
+	if err == nil {
+		err = cmp.Or(wr.uploads.checkAck(ack), m.bind(wr, state.OriginOf(ctx)))
+	}
+	if err == nil && m.table != nil {
+		err = m.table.load(ctx)
+	}
 	if err != nil {
 		return Receipt{}, err
 	}
-	if err := wr.uploads.checkAck(c.Ack); err != nil {
-		return Receipt{}, err
-	}
-	begin := time.Now()
-	m.bind(wr)
+	m.began = time.Now()
 	t, err := m.try(nil)
 	if err != nil {
 		// The line ends a wait when its lane is deleted. A commit goes by names, so it waits as no stream's.
@@ -117,23 +134,7 @@ func (s *Store) Commit(ctx context.Context, c *Commit) (Receipt, error) {
 			return Receipt{}, err
 		}
 	}
-	done := m.receipt()
-	if c.Ack == AckAccepted {
-		return done, nil
-	}
-	first := done.Parts[0]
-	if err := wr.journal.Wait(ctx, t); err != nil {
-		return done, &UnsettledError{First: first.First, Last: first.Last, Err: translate(err)}
-	}
-	wr.appendTime.Since(begin)
-	for i := 0; c.Ack == AckBucket && i < len(done.Parts); i++ {
-		p := done.Parts[i]
-		records := catalog.Range{Ordinal: m.Parts[i].Lane.Ordinal, First: uint64(p.First), Last: uint64(p.Last)}
-		if err := wr.uploads.wait(ctx, records); err != nil {
-			return done, &UnsettledError{First: first.First, Last: first.Last, Durable: true, Err: err}
-		}
-	}
-	return done, nil
+	return m.await(ctx, t, ack)
 }
 
 // committing is a Commit on its way into the journal. It is the ledger.Streams of that commit.
@@ -142,16 +143,45 @@ type committing struct {
 	journal.Commit
 	asked      *Commit
 	conditions conditions
-	createdMs  []int64 // of the stream of each part
+	only       *Stream // the stream of a Batch, which a later stream of its name must not replace
+	began      time.Time
+
+	// all has the state records, if any, and then the parts that were asked for. The state comes first, so that
+	// Store.End is the position of a record that readers see.
+	all       []journal.Part
+	createdMs []int64 // of the stream of each part that was asked for
+
+	table    *stateTable                                   // that the commit changes; nil for none
+	guard    func(*journal.Waiter) (journal.Ticket, error) // makes one attempt, with the lock of table
+	stateSeq uint64                                        // of the commit's last state record
+
+	done  state.Receipt
+	first *state.Found // the commit that this one repeats
+}
+
+// parts returns the parts that were asked for.
+func (m *committing) parts() []journal.Part { return m.all[min(1, len(m.all)):] }
+
+// withState returns the part for records of a table, which is empty.
+func (m *committing) withState(t *stateTable) *journal.Part {
+	m.table, m.all[0], m.Parts = t, journal.Part{State: true}, m.all
+	return &m.all[0]
 }
 
 // newCommitting checks a commit and converts its records.
 func newCommitting(o *Options, c *Commit) (*committing, error) {
-	if c == nil || len(c.Append) == 0 {
+	if c == nil || len(c.Append) == 0 && c.Progress == nil {
 		return nil, invalidf("a commit needs at least one part")
 	}
+	if c.Progress != nil && c.IdempotencyKey != "" {
+		return nil, invalidf("a commit with a consumer's Progress is safe to retry, and takes no IdempotencyKey")
+	}
+	if err := checkKey(c.IdempotencyKey, c.Request); err != nil {
+		return nil, err
+	}
 	m := &committing{asked: c, createdMs: make([]int64, len(c.Append))}
-	m.Parts = make([]journal.Part, len(c.Append))
+	m.all = make([]journal.Part, 1+len(c.Append))
+	m.Parts = m.parts()
 	records := 0
 	for _, p := range c.Append {
 		records += len(p.Records)
@@ -164,6 +194,9 @@ func newCommitting(o *Options, c *Commit) (*committing, error) {
 	for i, p := range c.Append {
 		b, err := (&Batch{Records: p.Records}).journal()
 		if err = cmp.Or(checkStream(p.Stream, p.Options), err, o.checkBatch(&b)); err != nil {
+			if len(c.Append) == 1 && len(c.Groups) == 1 { // it stands for a Batch
+				return nil, err
+			}
 			return nil, fmt.Errorf("%w (part %d of the commit)", err, i+1)
 		}
 		groups.mark(&b)
@@ -225,16 +258,40 @@ func roomForMarks(b *journal.Batch) []byte {
 	return make([]byte, 0, size)
 }
 
-// bind chooses the writer that accepts the commit.
-func (m *committing) bind(s *writer) {
+// bind chooses the writer that accepts the commit, and the table that guards it.
+func (m *committing) bind(s *writer, from state.Origin) (err error) {
 	if m.store = s; len(m.conditions) > 0 {
 		m.conditions.judgeCursors(s.ledger)
 		m.Check = m.conditions.check
 	}
+	switch {
+	case m.asked.Progress != nil:
+		err = m.guardByProgress()
+	case m.asked.IdempotencyKey != "":
+		m.guardByKey(from.Caller)
+	case from.Client != "":
+		m.guardByNumber(from)
+	}
+	if m.only != nil && err == nil {
+		m.only, err = handleIn(s.instance, m.only)
+	}
+	return err
 }
 
 // try makes one attempt.
-func (m *committing) try(w *journal.Waiter) (journal.Ticket, error) {
+func (m *committing) try(w *journal.Waiter) (t journal.Ticket, err error) {
+	if m.guard == nil {
+		return m.accept(w)
+	}
+	err = m.table.locked(func() error {
+		t, err = m.guard(w)
+		return err
+	})
+	return t, err
+}
+
+// accept passes the commit to the journal.
+func (m *committing) accept(w *journal.Waiter) (journal.Ticket, error) {
 	t, err := m.store.ledger.Append(&m.Commit, m, w)
 	return t, m.store.refusal(err)
 }
@@ -245,9 +302,14 @@ func (m *committing) Find(c *catalog.Catalog) ([]catalog.Created, error) {
 	m.conditions.find(c, j)
 	m.streams, m.decisions = nil, nil
 	var made map[string]*Stream
+	parts := m.parts()
 	for i, p := range m.asked.Append {
-		if state, ok := c.ByName(p.Stream); ok {
-			m.Parts[i].Lane, m.createdMs[i] = j.Lane(state.Ordinal), state.CreatedMs
+		if m.only != nil {
+			parts[i].Lane, m.createdMs[i] = m.only.lane, m.only.created.UnixMilli()
+			continue
+		}
+		if s, ok := c.ByName(p.Stream); ok {
+			parts[i].Lane, m.createdMs[i] = j.Lane(s.Ordinal), s.CreatedMs
 			continue
 		}
 		if p.MustExist {
@@ -259,27 +321,15 @@ func (m *committing) Find(c *catalog.Catalog) ([]catalog.Created, error) {
 		if made[p.Stream] == nil {
 			made[p.Stream] = m.add(c, p.Stream, p.Options)
 		}
-		m.Parts[i].Lane, m.createdMs[i] = made[p.Stream].lane, made[p.Stream].created.UnixMilli()
+		parts[i].Lane, m.createdMs[i] = made[p.Stream].lane, made[p.Stream].created.UnixMilli()
+	}
+	if t := m.table; t != nil {
+		if s := t.stream.Load(); s != nil {
+			m.all[0].Lane = s.lane
+		} else { // the table's lock is held, so no other commit has created it
+			m.all[0].Lane, m.upgrades = m.add(c, t.name, nil).lane, c.StateStreams() == 0
+		}
 	}
 	m.Joined = len(m.Parts)+len(m.decisions) > 1
 	return m.decisions, m.admit(c)
-}
-
-// receipt describes the commit once it has been accepted.
-func (m *committing) receipt() Receipt {
-	done := Receipt{Parts: make([]PartReceipt, len(m.Parts))}
-	lives, place := epochs{ledger: m.store.ledger}, m.Place-1
-	for i, p := range m.Parts {
-		name, n := m.asked.Append[i].Stream, len(p.Records)
-		last := segment.Record{TimeMs: m.TimeMs, Payload: p.Records[n-1]}
-		if place += uint64(n); p.Attrs != nil {
-			last.Attrs = p.Attrs[n-1]
-		}
-		at := Cursor{
-			Stream: m.store.journal.Identity(p.Lane, name, m.createdMs[i]),
-			Epoch:  lives.of(place, 0), Seq: Seq(p.First) + Seq(n) - 1, Digest: last.Fingerprint(),
-		}
-		done.Parts[i] = PartReceipt{Stream: name, First: Seq(p.First), Last: at.Seq, Cursor: at}
-	}
-	return done
 }

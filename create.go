@@ -52,6 +52,9 @@ func (s *Store) CreateStream(ctx context.Context, name string, o *StreamOptions)
 // The errors are those of [Store.CreateStream] and [Stream.AppendBatch]. After ErrExists, append to the existing
 // stream.
 func (s *Store) BeginStream(ctx context.Context, name string, o *StreamOptions, b *Batch) (*Stream, error) {
+	if b != nil && b.IdempotencyKey != "" {
+		return s.beginKeyed(ctx, name, o, b)
+	}
 	wr, err := s.leader(ctx)
 	if err != nil {
 		return nil, err
@@ -145,6 +148,7 @@ type creation struct {
 	store     *writer
 	streams   []*Stream
 	decisions []catalog.Created
+	upgrades  bool // one of the streams is the store's first state stream
 }
 
 // add plans another stream, and returns its handle.
@@ -185,7 +189,14 @@ func (m *creation) admit(c *catalog.Catalog) error {
 
 // Made implements ledger.Streams.
 func (m *creation) Made(t journal.Ticket) {
+	if m.upgrades {
+		m.store.streamed.add(t, Event{Kind: EventUpgraded, Detail: "the store now keeps idempotency keys, consumers or " +
+			"numbered requests; versions without them can no longer open it or its bucket"})
+	}
 	for _, st := range m.streams {
+		if catalog.IsState(st.name) {
+			continue
+		}
 		st.ticket = t
 		st.keep()
 		m.store.streamed.add(t, Event{Kind: EventCreated, Time: st.created, Stream: st.name, StreamID: st.lane.Ordinal})

@@ -236,6 +236,11 @@ func (r *Reader) Cursor() Cursor {
 	return r.at
 }
 
+// cursorOf returns the cursor after the record that was found last, without the digest, which takes time to compute.
+func (r *Reader) cursorOf(rec *segment.Record) Cursor {
+	return Cursor{Stream: r.at.Stream, Epoch: r.epochs.of(rec.Place, r.at.Epoch), Seq: Seq(rec.Seq)}
+}
+
 // settle stores the life and the digest of the last returned record in r.at. This is put off until the cursor is asked
 // for or the record is released, because the cursors of most records are never needed.
 func (r *Reader) settle() {

@@ -60,11 +60,19 @@ var (
 	// ErrVersion means that a newer version of this package wrote the directory. Nothing was changed; open it with that
 	// version.
 	ErrVersion = ctxerr.Sentinel("aof: written by a newer version")
+	// ErrKeyReused means that an idempotency key was first used with other records, or with another Request.
+	ErrKeyReused = ctxerr.Sentinel("aof: the idempotency key was used before")
+	// ErrTooMany means that the limit on idempotency keys or on consumers is reached. The call had no effect.
+	ErrTooMany = ctxerr.Sentinel("aof: too many")
+	// ErrReplaced means that a Session is not the active one of its consumer any more: another has taken over, the
+	// consumer was reset, or the store was restarted. Nothing was committed; fetch again.
+	ErrReplaced = ctxerr.Sentinel("aof: the consumer's session was replaced")
 )
 
 // repeatable are the errors of calls that had no effect and may succeed later.
 var repeatable = []error{
-	ErrWouldBlock, ErrFull, ErrClosed, ErrLocked, ErrStale, ErrUnavailable, context.DeadlineExceeded, context.Canceled,
+	ErrWouldBlock, ErrFull, ErrClosed, ErrLocked, ErrStale, ErrUnavailable, ErrTooMany,
+	context.DeadlineExceeded, context.Canceled,
 }
 
 // Retryable reports whether the call that returned err had no effect and may succeed later. It is false for nil, for

@@ -293,7 +293,8 @@ func (f *follower) tellStreams(life *instance, was, now *catalog.Catalog, ordina
 	for _, ordinal := range ordinals {
 		before, lived := was.ByOrdinal(ordinal)
 		after, lives := now.ByOrdinal(ordinal)
-		lived, lives = lived && !before.Deleted, lives && !after.Deleted
+		lived = lived && !before.Deleted && !catalog.IsState(before.Name)
+		lives = lives && !after.Deleted && !catalog.IsState(after.Name)
 		if lived && lives && before.Name == after.Name && before.CreatedMs == after.CreatedMs {
 			continue
 		}
@@ -402,7 +403,7 @@ func (f *follower) stats() Stats {
 		},
 	}
 	life.ledger.Read(func(c *catalog.Catalog) {
-		st.Streams, st.Packs = c.Len(), c.PackCount()
+		st.Streams, st.Packs = c.Len()-c.StateStreams(), c.PackCount()
 		st.ColdPacks, st.ColdBytes = c.Uploaded()
 	})
 	return st

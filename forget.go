@@ -86,7 +86,7 @@ func (s *Store) ForgetAll(ctx context.Context, is func(name string, id uint32) b
 	wr.ledger.Read(func(c *catalog.Catalog) { live, deleted = c.Names(), c.Deleted() })
 	before := map[uint32]uint64{}
 	for i, st := range slices.Concat(live, deleted) {
-		if !is(st.Name, st.Ordinal) {
+		if catalog.IsState(st.Name) || !is(st.Name, st.Ordinal) {
 			continue
 		}
 		before[st.Ordinal] = math.MaxUint64
@@ -216,7 +216,11 @@ func (s *writer) deleteOrTrim(ctx context.Context, name string, o ForgetOptions)
 	if st == nil {
 		return nil, fmt.Errorf("%w: stream %q", ErrNotFound, live.Name)
 	}
-	return before, st.TrimBefore(ctx, o.Before)
+	report := s.consumers.losing(ctx, live.Ordinal, uint64(o.Before)-1)
+	if err = s.trim(ctx, st.lane, uint64(o.Before), nil); err == nil { // without a place, it stops no consumer
+		report()
+	}
+	return before, err
 }
 
 // findStreams returns the stream that name and id select in live, if it exists. Otherwise deleted lists the deleted
@@ -225,7 +229,7 @@ func findStreams(c *catalog.Catalog, name string, id uint32) (live catalog.Strea
 	if id != 0 {
 		state, known := c.ByOrdinal(id)
 		switch {
-		case id >= c.NextOrdinal():
+		case id >= c.NextOrdinal(), catalog.IsState(state.Name):
 			return live, nil, fmt.Errorf("%w: stream %d", ErrNotFound, id)
 		case known && name != "" && state.Name != name:
 			return live, nil, invalidf("stream %d is %q, not %q", id, state.Name, name)
@@ -234,7 +238,7 @@ func findStreams(c *catalog.Catalog, name string, id uint32) (live catalog.Strea
 		}
 		return live, []uint32{id}, nil
 	}
-	live, there := c.ByName(name)
+	live, there := c.Visible(name)
 	if deleted = c.DeletedAs(name); there && len(deleted) > 0 {
 		return live, nil, invalidf("stream %q is number %d, and records remain of a deleted stream of that name: "+
 			"number %d. Select one by its number",

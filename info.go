@@ -25,7 +25,7 @@ type Record struct {
 
 	Commit CommitRef // zero unless the record belongs to a Commit of several records
 
-	after *place // nil if it is not from Read
+	after Cursor
 }
 
 // Bounds is a consistent snapshot of where a stream begins and ends. Records First..Next-1 have
@@ -197,6 +197,7 @@ const (
 	EventClock     EventKind = "clock"     // the wall clock went back by ten seconds or more
 	EventExpired   EventKind = "expired"   // records beyond their streams' limits were trimmed
 	EventHeld      EventKind = "held"      // too many records expired by age at once; they stay until confirmed
+	EventSkipped   EventKind = "skipped"   // a consumer will not receive some records: see ConsumerInfo.Gaps
 	EventCreated   EventKind = "created"   // a stream was created
 	EventDeleted   EventKind = "deleted"   // a stream was deleted
 )
@@ -264,6 +265,8 @@ type Stats struct {
 	Poisoned   uint64
 	Damage     int                  // entries that Store.Damaged lists now, except for failed writes
 	Events     map[EventKind]uint64 // the number of events of each kind
+
+	Keys, MaxKeys int64 // idempotency keys in use, and their limit; Keys is 0 until the first change after Open
 
 	Expired       uint64         // records trimmed because of their streams' limits
 	ExpiredBytes  int64          // their size, as Retention.MaxBytes counts it

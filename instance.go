@@ -45,6 +45,9 @@ type writer struct {
 	coordinator *coordinator.Coordinator
 	leading     *leading // nil without a lease
 	streamed    *streamFeed
+	dedup       *dedup
+	consumers   *consumers
+	keeper      *stateKeeper
 	unread      []string // hot files in which Open met damage and that the journal does not know
 	inherited   uint64   // the newest hot file that was sealed before Open
 }

@@ -28,7 +28,7 @@ func (s *Store) StreamsAfter(name string) iter.Seq2[string, StreamInfo] {
 		for _, n := range names {
 			st := s.handleOf(n.Ordinal)
 			// The first record of a stream is acknowledged a moment before the ticket of the stream is done.
-			if st == nil || !st.ticket.Done() && st.lane.Durable() == 0 {
+			if st == nil || catalog.IsState(n.Name) || !st.ticket.Done() && st.lane.Durable() == 0 {
 				continue
 			}
 			if !yield(n.Name, st.Info()) {
@@ -43,7 +43,7 @@ func (s *Store) StreamsAfter(name string) iter.Seq2[string, StreamInfo] {
 func (s *Store) StreamNames(prefix string) (names []string) {
 	s.instance().ledger.Read(func(c *catalog.Catalog) {
 		for st := range c.Unsorted() {
-			if strings.HasPrefix(st.Name, prefix) {
+			if strings.HasPrefix(st.Name, prefix) && !catalog.IsState(st.Name) {
 				names = append(names, st.Name)
 			}
 		}

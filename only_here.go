@@ -9,7 +9,8 @@ import (
 )
 
 // OnlyHere describes the upload backlog: the records that are not yet in the bucket, and would be lost with the disk.
-// Without a bucket, these are all records. A record counts until a restore would recover it.
+// Without a bucket, these are all records. A record counts until a restore would recover it. The store's own records
+// for idempotency keys, numbered requests and consumers count too.
 type OnlyHere struct {
 	Records uint64 // durable records that have not been trimmed or deleted
 	// Bytes is the size of their frames before compression; in a pack, 4 KiB more for each stream. Trimmed records

@@ -128,8 +128,11 @@ func (s *writer) open(ctx context.Context) (err error) {
 	s.ledger.Read(func(c *catalog.Catalog) { s.inherited = c.LastFile() })
 	bucket := s.uploadBucket(s.room, s.opts)
 	s.leading.keep(bucket)
+	s.dedup, s.consumers, s.keeper = newDedup(s), newConsumers(s.readState, s.opts, s), newStateKeeper(s)
+	retain := s.opts.retain()
+	retain.Consumers = s.consumers
 	s.coordinator = coordinator.New(coordinator.Config{
-		FS: s.room, Journal: s.journal, Ledger: s.ledger, Warm: s.tier, WarmRoom: s.warmRoom, HotOnly: s.opts.HotOnly, Merge: mergeOf(s.opts.FS), SliceHolds: sliceHolds(s.opts.FS), MostUncut: uncutOf(s.opts.FS), LocalAge: s.opts.LocalAge, DeletedAge: s.opts.deletedAge(), Retain: s.opts.retain(), Store: s.store, Snapshots: s.snapshots, Event: s.acted, Yield: yieldsOf(s.fs),
+		FS: s.room, Journal: s.journal, Ledger: s.ledger, Warm: s.tier, WarmRoom: s.warmRoom, HotOnly: s.opts.HotOnly, Merge: mergeOf(s.opts.FS), SliceHolds: sliceHolds(s.opts.FS), MostUncut: uncutOf(s.opts.FS), LocalAge: s.opts.LocalAge, DeletedAge: s.opts.deletedAge(), Retain: retain, Store: s.store, Snapshots: s.snapshots, Event: s.acted, Yield: yieldsOf(s.fs),
 		Bucket: bucket, MoveEvent: s.leading.listener(s.events.mover),
 	})
 	s.snapshots = nil // their catalogs may be large
@@ -144,6 +147,7 @@ func (s *writer) open(ctx context.Context) (err error) {
 	s.coordinator.Start()
 	s.uploads.start()
 	s.leading.start()
+	s.keeper.start()
 	for _, d := range s.report.Damage {
 		s.events.damage(KnownDamage{Damage: d}, s.events.emit)
 	}
@@ -178,6 +182,8 @@ func (s *writer) close() error {
 	s.mu.Lock()
 	s.mu.closed = true
 	s.mu.Unlock()
+	s.keeper.stop()
+	s.consumers.close()
 	s.uploads.stop()
 	s.coordinator.Stop()
 	if s.cold != nil {

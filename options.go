@@ -167,6 +167,13 @@ type Options struct {
 	RetentionShare float64
 	// RetentionManual trims records beyond their limits only when RunRetention is called.
 	RetentionManual bool
+	// KeyAge is how long the store remembers an idempotency key; 0 means DefaultKeyAge. While the store is open, the
+	// monotonic clock measures this time. The time while it was closed is taken from Now.
+	KeyAge time.Duration
+	// MaxKeys limits the idempotency keys that are remembered at once; 0 means DefaultMaxKeys. Each takes about 150
+	// bytes of memory, and a commit counts as one key for every eight parts. At the limit, new keys are refused with
+	// ErrTooMany; no key is forgotten early.
+	MaxKeys int64
 	// MustExist makes Open fail with ErrNotFound if dir holds no store, instead of creating one. This prevents an
 	// unmounted disk or a misspelled name from silently creating a second store.
 	MustExist bool
@@ -270,6 +277,9 @@ func (o *Options) withDefaults() (Options, error) {
 	if err := c.Retention.check("Retention"); err != nil {
 		return c, err
 	}
+	if lacksUnit(c.KeyAge) {
+		return c, invalidf("KeyAge is %d nanoseconds: a time.Duration needs a unit, such as time.Hour", c.KeyAge)
+	}
 	if c.RetentionShare == 0 {
 		c.RetentionShare = DefaultRetentionShare
 	}
@@ -282,6 +292,7 @@ func (o *Options) withDefaults() (Options, error) {
 	if c.DeletedAge == 0 {
 		c.DeletedAge = DefaultDeletedAge
 	}
+	c.KeyAge, c.MaxKeys = cmp.Or(c.KeyAge, DefaultKeyAge), cmp.Or(c.MaxKeys, DefaultMaxKeys)
 	if c.CloseTimeout == 0 {
 		c.CloseTimeout = DefaultCloseTimeout
 	}
@@ -348,6 +359,8 @@ func (o *Options) checkSigns() error {
 		{"DeletedAge", int64(o.DeletedAge)},
 		{"CloseTimeout", int64(o.CloseTimeout)},
 		{"LockWait", int64(o.LockWait)},
+		{"KeyAge", int64(o.KeyAge)},
+		{"MaxKeys", o.MaxKeys},
 	} {
 		if f.value < 0 {
 			return invalidf("%s is negative (%d); leave it 0 for the default", f.name, f.value)

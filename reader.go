@@ -344,6 +344,7 @@ func (r *Reader) find() (*segment.Record, error) {
 func (r *Reader) record(out *Record, rec *segment.Record) error {
 	out.Seq, out.Time, out.EventTime, out.Data = Seq(rec.Seq), time.UnixMilli(rec.TimeMs), time.Time{}, rec.Payload
 	out.Type, out.Headers, out.Commit = "", nil, CommitRef{}
+	out.after = r.cursorOf(rec)
 	if len(rec.Attrs) > 0 {
 		if err := out.setAttributes(rec, &r.lastType); err != nil {
 			*out = Record{}

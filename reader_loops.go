@@ -3,7 +3,6 @@ package aof
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"io"
 	"iter"
@@ -34,47 +33,22 @@ func (st *Stream) Read(ctx context.Context, o ReaderOptions) iter.Seq2[Record, e
 	}
 }
 
-// Cursor returns the cursor right after a record that [Stream.Read] yielded. Save it with what you derived from the
-// record, and pass it as ReaderOptions.FromCursor to continue there.
-//
-// For a record from a Reader, use [Reader.Cursor] instead. For such a record this method returns a cursor that belongs
-// to no stream, and resuming there gives ErrDiverged.
-func (r Record) Cursor() Cursor {
-	if r.after == nil {
-		return Cursor{Seq: r.Seq}
-	}
-	return r.after.cursor()
-}
+// Cursor returns the cursor right after the record. Save it with what you derived from the record, and pass it as
+// ReaderOptions.FromCursor to continue there. For a record from a Reader, the cursor has no Digest.
+func (r Record) Cursor() Cursor { return r.after }
 
 // WithCursor returns a copy of the record whose Cursor method returns c. It is for packages that build records
 // themselves, such as aofclient.
 func (r Record) WithCursor(c Cursor) Record {
-	r.after = new(place)
-	r.after.set(c)
+	r.after = c
 	return r
-}
-
-// place is a Cursor in bytes, so that it can share one allocation with the record's data.
-type place [32]byte
-
-func (p *place) set(c Cursor) {
-	for i, n := range [...]uint64{c.Stream, c.Epoch, uint64(c.Seq), c.Digest} {
-		binary.LittleEndian.PutUint64(p[8*i:], n)
-	}
-}
-
-func (p *place) cursor() Cursor {
-	at := func(i int) uint64 { return binary.LittleEndian.Uint64(p[8*i:]) }
-	return Cursor{Stream: at(0), Epoch: at(1), Seq: Seq(at(2)), Digest: at(3)}
 }
 
 // keep returns the record with a copy of its Data, and with its Cursor.
 func (r Record) keep(c Cursor) Record {
-	n := len(r.Data)
-	b := make([]byte, n+len(place{}))
-	copy(b, r.Data)
-	r.Data, r.after = b[:n:n], (*place)(b[n:])
-	r.after.set(c)
+	data := make([]byte, len(r.Data))
+	copy(data, r.Data)
+	r.Data, r.after = data, c
 	return r
 }
 
@@ -93,7 +67,10 @@ func (r *Reader) All(ctx context.Context) iter.Seq2[Record, error] {
 			found, err := r.nextInto(ctx, nil)
 			if err == nil && len(found.Attrs) == 0 && !r.lends {
 				// A Record that is built in the call is not copied, which saves a tenth for small records.
-				if !yield(Record{Seq: Seq(found.Seq), Time: time.UnixMilli(found.TimeMs), Data: found.Payload}, nil) {
+				if !yield(Record{
+					Seq: Seq(found.Seq), Time: time.UnixMilli(found.TimeMs), Data: found.Payload,
+					after: r.cursorOf(found),
+				}, nil) {
 					return
 				}
 				continue

@@ -430,6 +430,9 @@ func (r *restore) report(b *backup.Beginning, sequel *tail.Sequel) {
 		}
 	}
 	for s := range b.Catalog.Streams() {
+		if catalog.IsState(s.Name) {
+			continue
+		}
 		st, next := RestoredStream{Name: s.Name, ID: s.Ordinal, First: Seq(s.First)}, s.SealedNext
 		if run := sequel.Streams[s.Ordinal]; run != nil {
 			next, st.Bytes, st.Newest = run.Last+1, run.Bytes, time.UnixMilli(run.Newest)

@@ -177,6 +177,7 @@ func (v *View) retentionDue(l *ledger.Ledger, newer uint32) retention.Plan {
 	if v.bucket == nil {
 		guard.KeepUnsent(v.fs, v.Sending().log)
 	}
+	guard.Held = newConsumers(v.readState, &v.opts, nil).Holds(false)
 	if newer != 0 {
 		guard.NewLimit(newer)
 	}

@@ -43,11 +43,11 @@ func (v *View) Sending() *Sending {
 
 // Keep makes retention keep the records of the named streams until they are safe at a server, across restarts. The
 // server can have any name, such as its URL. The names are matched like StoreReaderOptions.Names, and add to those of
-// earlier calls. The setting is durable when Keep returns. It is copied to backups, but not to the bucket.
+// earlier calls. The setting is durable when Keep returns. It is copied to backups. The leader of a pair also stores it
+// in the log within a few seconds, so that it survives a failover.
 //
-// A trim that is in progress during the call can still remove records that were already beyond their limits. Each
-// machine of a pair needs its own call. Calls for one server are serialised, even across processes, and a call fails if
-// others block it for ten seconds.
+// A trim that is in progress during the call can still remove records that were already beyond their limits. Calls for
+// one server are serialised, even across processes, and a call fails if others block it for ten seconds.
 func (g *Sending) Keep(server string, names []string) error {
 	if g.err != nil {
 		return g.err
@@ -190,7 +190,8 @@ func (g *Sending) stateOf(to *unsent.Server, names []catalog.Named) SendState {
 		return t
 	}
 	state := SendState{
-		Server: to.Server, Names: to.Names, Since: at(to.SinceMs), Reached: at(to.ReachedMs), Failed: at(to.FailedMs),
+		Server: to.Server, Names: catalog.Revealer(names)(to.Names),
+		Since: at(to.SinceMs), Reached: at(to.ReachedMs), Failed: at(to.FailedMs),
 		Failure: to.Failure, Stopped: to.Stopped, StoppedSince: at(to.StoppedMs),
 	}
 	if to.Unreadable {

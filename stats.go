@@ -48,12 +48,13 @@ func (s *writer) stats() Stats {
 		st.ReadErr, st.ListErr, st.EraseErr = translate(read), translate(list), translate(erase)
 	}
 	s.ledger.Read(func(c *catalog.Catalog) {
-		st.Streams, st.Packs = c.Len(), c.PackCount()
+		st.Streams, st.Packs = c.Len()-c.StateStreams(), c.PackCount()
 		st.ColdPacks, st.ColdBytes = c.Uploaded()
 		st.Backup = s.coordinator.Retention().Unconfirmed(c)
 		s.onlyHere(c, &st)
 	})
 	retained(s, &st)
+	st.Keys, st.MaxKeys = int64(s.dedup.usedKeys()), s.opts.MaxKeys
 	for _, d := range s.damaged() {
 		if !d.Write {
 			st.Damage++

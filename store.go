@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -67,7 +68,7 @@ func (s *instance) stream(ctx context.Context, name string) (*Stream, error) {
 	}
 	var state catalog.StreamState
 	var ok bool
-	s.ledger.Read(func(c *catalog.Catalog) { state, ok = c.ByName(name) })
+	s.ledger.Read(func(c *catalog.Catalog) { state, ok = c.Visible(name) })
 	if !ok {
 		return nil, fmt.Errorf("%w: stream %q", ErrNotFound, name)
 	}
@@ -135,7 +136,7 @@ func (s *Store) DeleteStream(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return wr.delete(ctx, name, func(c *catalog.Catalog) (catalog.StreamState, bool) { return c.ByName(name) })
+	return wr.delete(ctx, name, func(c *catalog.Catalog) (catalog.StreamState, bool) { return c.Visible(name) })
 }
 
 // deleteExactly deletes the stream with that ordinal, and no later one of its name.
@@ -152,6 +153,9 @@ func (s *writer) delete(ctx context.Context, name string, find func(*catalog.Cat
 		return err
 	}
 	var lane *journal.Lane
+	var doomed catalog.StreamState
+	s.ledger.Read(func(c *catalog.Catalog) { doomed, _ = find(c) })
+	report := s.consumers.losing(ctx, doomed.Ordinal, math.MaxUint64)
 	t, err := s.decide(ctx, func(c *catalog.Catalog) (catalog.Decision, error) {
 		state, ok := find(c)
 		if !ok {
@@ -177,6 +181,7 @@ func (s *writer) delete(ctx context.Context, name string, find func(*catalog.Cat
 	if err != nil {
 		return err
 	}
+	report()
 	return s.settled(ctx, t)
 }
 

@@ -77,14 +77,10 @@ func (o *StoreReaderOptions) check() error {
 }
 
 func (o *StoreReaderOptions) selects(name string) bool {
-	named := func(n string) bool {
-		begin, many := strings.CutSuffix(n, "*")
-		return n == name || many && strings.HasPrefix(name, begin)
-	}
-	if IsReservedStream(name) && !slices.Contains(o.Names, name) {
+	if IsReservedStream(name) && (catalog.IsState(name) || !slices.Contains(o.Names, name)) {
 		return false
 	}
-	return strings.HasPrefix(name, o.Prefix) && (o.Names == nil || slices.ContainsFunc(o.Names, named)) && (o.Only == nil || o.Only(name))
+	return strings.HasPrefix(name, o.Prefix) && catalog.Selects(o.Names, name) && (o.Only == nil || o.Only(name))
 }
 
 // StreamRecord is a record together with its stream.
@@ -100,15 +96,11 @@ type StreamRecord struct {
 
 // Position returns the position right after the record. Save it with what you derived from the record, and pass it as
 // StoreReaderOptions.After to continue there.
-//
-// For a record from a [StoreReader], call Position before reading the next record. Once the reader has returned another
-// record, the result is the zero Position, which is before all records.
 func (r StreamRecord) Position() Position {
 	if r.from != nil {
 		if p := r.from.Position(); p.Place == r.Place && p.ID == r.id && p.Record.Seq == r.Seq {
 			return p
 		}
-		return Position{}
 	}
 	return Position{Store: r.store, Place: r.Place, ID: r.id, Record: r.Cursor()}
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/ctxerr"
 	"github.com/aof2/aof/internal/journal"
-	"github.com/aof2/aof/internal/ledger"
 	"github.com/aof2/aof/internal/memory"
 	"github.com/aof2/aof/internal/segment"
 )
@@ -68,6 +67,10 @@ type Batch struct {
 	ExpectNext Seq
 
 	Ack Ack // only for AppendBatch
+
+	// IdempotencyKey makes the append safe to retry, as Commit.IdempotencyKey does. A repeat appends nothing and returns
+	// the seq that the first append returned. To learn whether an append was a repeat, use a Commit.
+	IdempotencyKey string
 }
 
 // batchRoom is the largest MaxBatch for hot files of size bytes.
@@ -154,6 +157,9 @@ func (st *Stream) Append(ctx context.Context, recs ...[]byte) (Seq, error) {
 // TryAppendBatch is like TryAppend for a Batch, whose Ack it ignores. If ExpectNext is not the stream's Next, it
 // returns a *MismatchError. It also returns the errors of [Entry.Check].
 func (st *Stream) TryAppendBatch(b *Batch) (Seq, error) {
+	if b != nil && b.IdempotencyKey != "" {
+		return st.appendKeyed(b, st.store.front.tryCommit)
+	}
 	batch, err := b.journal()
 	if err != nil {
 		return 0, err
@@ -171,6 +177,9 @@ func (st *Stream) TryAppendBatch(b *Batch) (Seq, error) {
 func (st *Stream) AppendBatch(ctx context.Context, b *Batch) (Seq, error) {
 	if b == nil {
 		b = &Batch{}
+	}
+	if b.IdempotencyKey != "" {
+		return st.appendKeyed(b, func(m *committing) (Receipt, error) { return st.store.front.commit(ctx, m) })
 	}
 	batch, err := b.journal()
 	if err != nil {
@@ -318,57 +327,6 @@ func (st *Stream) WaitDurable(ctx context.Context, seq Seq) error {
 		return &UnsettledError{First: seq, Last: seq, Err: translate(err)}
 	}
 	st.store.appendTime.Since(begin)
-	return nil
-}
-
-// TrimBefore removes the records below seq and returns when the trim is durable. With the stream's Next as seq it
-// empties the stream; the seqs continue where they were. A seq at or below First changes nothing; one above Next gives
-// ErrInvalid.
-//
-// A reader whose next record is below seq gets a *TrimmedError, at the latest after the records that it had already
-// fetched. Disk space is freed in whole journal files and packs, not record by record.
-func (st *Stream) TrimBefore(ctx context.Context, seq Seq) error {
-	st, s, err := st.leader(ctx)
-	if err != nil {
-		return err
-	}
-	if seq == 0 {
-		return invalidf("cannot trim before record 0: the first record is 1")
-	}
-	t, err := s.decide(ctx, func(c *catalog.Catalog) (catalog.Decision, error) {
-		if _, _, next := s.journal.Bounds(st.lane); uint64(seq) > next {
-			return nil, invalidf("cannot trim before record %d: the next record will be %d", seq, next)
-		}
-		state, ok := c.ByOrdinal(st.lane.Ordinal)
-		if !ok || state.Deleted {
-			return nil, fmt.Errorf("%w: stream %q has been deleted", ErrNotFound, st.name)
-		}
-		if state.First >= uint64(seq) {
-			return nil, errTrimmedAlready
-		}
-		return catalog.Trimmed{Ordinal: st.lane.Ordinal, First: uint64(seq), TimeMs: s.opts.Now().UnixMilli()}, nil
-	}, ledger.Hooks{Durable: func() {
-		st.lane.Trim(uint64(seq))
-		s.journal.FilesMayBeFree()
-	}})
-	if errors.Is(err, errTrimmedAlready) {
-		return allDecided(ctx, s)
-	}
-	if err != nil {
-		return err
-	}
-	return s.settled(ctx, t)
-}
-
-var errTrimmedAlready = errors.New("trimmed already")
-
-// allDecided waits until all decisions so far are durable.
-func allDecided(ctx context.Context, s *writer) error {
-	var last uint64
-	s.ledger.Read(func(c *catalog.Catalog) { last = c.LastSeq() })
-	if err := s.journal.WaitDurable(ctx, s.journal.Lane(0), last); err != nil {
-		return &UnsettledError{Err: translate(err)}
-	}
 	return nil
 }
 

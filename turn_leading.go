@@ -194,9 +194,10 @@ func (l *leading) drain() {
 		return
 	}
 	s := l.store
-	s.journal.RefuseCallers()
 	ctx, cancel := context.WithTimeout(context.Background(), s.opts.CloseTimeout)
 	defer cancel()
+	s.consumers.storeOrders(ctx)
+	s.journal.RefuseCallers()
 	if l.drains, l.lacking = true, s.uploads.insist(ctx, s.uploads.accepted); l.lacking == nil {
 		s.uploads.restock(ctx)
 	}

@@ -132,7 +132,7 @@ func (v *View) Streams() iter.Seq2[string, StreamInfo] {
 			var s catalog.StreamState
 			v.ledger.Read(func(c *catalog.Catalog) { s, _ = c.ByOrdinal(n.Ordinal) })
 			l := v.journal.Lane(n.Ordinal)
-			if l == nil {
+			if l == nil || catalog.IsState(n.Name) {
 				continue
 			}
 			if !yield(s.Name, describe(v.journal, l, s, v.ledger)) {
@@ -153,7 +153,7 @@ func (v *View) Stream(name string) (StreamInfo, error) {
 
 func (v *View) state(name string) (s catalog.StreamState, l *journal.Lane, err error) {
 	ok := false
-	v.ledger.Read(func(c *catalog.Catalog) { s, ok = c.ByName(name) })
+	v.ledger.Read(func(c *catalog.Catalog) { s, ok = c.Visible(name) })
 	if l = v.journal.Lane(s.Ordinal); !ok || l == nil {
 		return s, nil, fmt.Errorf("%w: stream %q", ErrNotFound, name)
 	}

@@ -33,14 +33,13 @@ func (st *Stream) Append(ctx context.Context, recs ...[]byte) (aof.Seq, error) {
 // AppendBatch is like Append for a Batch, and returns when the records have reached the level b.Ack. If ExpectNext is
 // not the stream's Next, it returns an *aof.MismatchError.
 //
-// A batch with an ExpectNext cannot be appended twice, so it is resent if its response is lost. If the stream has
-// advanced by then, the error is a *LostError, because the first attempt may be the cause. With Options.SoleWriter, the
-// server resolves this.
+// With aof.AckBucket, the errors of WaitInBucket are returned with the seq. If the server restarts or fails over during
+// that wait, the next one gets the batch again, and appends it if it was rolled back. If ExpectNext no longer holds by
+// then, the error is aof.ErrDiverged, and nothing is appended.
 //
-// With aof.AckBucket, the errors of WaitInBucket are returned with the seq. The wait also ends if the server restarts,
-// because it may have been restored and have other records at these seqs. With a pair and Options.SoleWriter, the wait
-// continues at the next leader. aof.ErrDiverged then means that the failover rolled the records back, and nothing is
-// appended.
+// A server without request numbers gets a batch again only if it has an ExpectNext. If the stream has advanced by then,
+// the error is a *LostError, because the first attempt may be the cause. With Options.SoleWriter, the server resolves
+// this.
 func (st *Stream) AppendBatch(ctx context.Context, b *aof.Batch) (aof.Seq, error) {
 	if b == nil {
 		b = &aof.Batch{}
@@ -48,7 +47,7 @@ func (st *Stream) AppendBatch(ctx context.Context, b *aof.Batch) (aof.Seq, error
 	if b.Ack > aof.AckBucket {
 		return 0, fmt.Errorf("%w: acknowledgement level %d", aof.ErrInvalid, b.Ack)
 	}
-	l := &load{records: len(b.Records), expect: b.ExpectNext, ack: b.Ack}
+	l := &load{records: len(b.Records), expect: b.ExpectNext, ack: b.Ack, key: b.IdempotencyKey}
 	size := 0
 	for i := range b.Records {
 		if err := b.Records[i].Check(); err != nil {
@@ -99,7 +98,8 @@ func (st *Stream) append(ctx context.Context, l *load) (aof.Seq, error) {
 	}
 	if l.err == nil && l.ack == aof.AckBucket {
 		defer st.lane.release(l)
-		if err := l.wait.share(ctx); errors.As(err, new(*takenBackError)) {
+		moved, err := l.wait.share(ctx)
+		if l.first += moved; errors.As(err, new(*takenBackError)) {
 			return 0, err
 		} else if err != nil {
 			last := l.first + aof.Seq(l.records) - 1

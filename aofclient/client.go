@@ -7,7 +7,8 @@
 //	for rec, err := range orders.Read(ctx, aof.ReaderOptions{ToNewest: true}) { ... }
 //
 // [Client.Commit] appends to several streams atomically, [Client.Read] reads all streams in one order, and
-// [Client.Send] forwards the records of a local store to the server (store-and-forward).
+// [Client.Send] forwards the records of a local store to the server (store-and-forward). A Client is an
+// [aof.Log], so [aof.Update] and [aof.Consume] work with it.
 //
 // # Retries
 //
@@ -16,24 +17,24 @@
 // server allows (max_followers), they are served in rotation, and receive some records a few seconds late, or up to
 // half a minute late if all streams are busy.
 //
-// An append whose response is lost may or may not have been applied. It is not resent, because that could duplicate its
-// records. The error is a [*LostError], which matches [aof.ErrUnsettled]. With [Options.SoleWriter], appends are
-// idempotent and are resent. Later appends wait until the server responds, so behind a proxy a restart leaves only the
-// appends that were in flight in doubt.
+// An append or a commit whose response is lost is resent too, and is applied once: the client numbers its requests, and
+// the server stores each number together with the records. This works across restarts and failovers, for up to five
+// minutes. After that, when the context ends, or if the server does not support it, the error is a [*LostError], which
+// matches [aof.ErrUnsettled]. To retry safely even then, or after your program has restarted, use an idempotency key.
 //
 // # Failover
 //
 // Given the addresses of both machines of a pair, the client finds the leader, and the new one after a failover. Calls
 // wait meanwhile, and readers resume on the other machine. While requests are in flight, the client checks the role of
 // each machine about once a second. A machine that hangs therefore blocks requests until the other one has taken over,
-// and at most three seconds longer. An append that was in flight then has lost its response.
+// and at most three seconds longer.
 //
 // A read returns every record that was acknowledged with [aof.AckBucket] before it began, or fails: the machine first
 // confirms with the bucket that it is up to date. See [Options.StaleReads]. If the addresses belong to different
 // stores, calls fail with [aof.ErrInvalid]; a client that is already using one of the stores stays with it.
 //
-// A failover may roll back records that were not yet uploaded. With [Options.SoleWriter] and [aof.AckBucket], an append
-// that returns no error is stored exactly once, even across a failover. See docs/server/failover.md.
+// A failover may roll back records that were not yet uploaded. With [aof.AckBucket], an append or a commit that
+// returns no error is stored exactly once, even across a failover. See docs/server/failover.md.
 //
 // # Differences from package aof
 //
@@ -86,10 +87,12 @@ type Options struct {
 	// programs that have other work to do meanwhile. 0 means no limit; a negative value means no wait. It does not
 	// limit the wait for a server that is only busy.
 	MostWait time.Duration
-	// SoleWriter makes appends idempotent. It is a promise that no other writer appends identical records at the same
-	// seqs. That holds if this Client is the only writer of its streams, or if each record contains something unique,
-	// such as an id. Without the promise, an identical record could be that of a faster writer, such as one taking a
-	// lock.
+	// RetryWait replaces MostWait, if it is longer, for a request that may have been applied and can be repeated safely.
+	RetryWait time.Duration
+	// SoleWriter makes appends idempotent without request numbers, as older servers need. It is a promise that no other
+	// writer appends identical records at the same seqs. That holds if this Client is the only writer of its streams, or
+	// if each record contains something unique, such as an id. Without the promise, an identical record could be that of
+	// a faster writer, such as one taking a lock.
 	//
 	// Every append then states the seq that it expects, which the client requests before its first append to a stream.
 	// If a response is lost, the append is resent, and the server reports whether it already has the records. They are
@@ -103,8 +106,8 @@ type Options struct {
 	// the server's last record. A stream that another client deleted and recreated is reported in the same way. This
 	// state is not saved, so a restarted program does not detect either case.
 	//
-	// A commit is serialised with the appends to its streams, and this option does not cause it to be resent: see
-	// [Client.Commit]. If its receipt shows that the server has fewer records, the next append reports that.
+	// A commit is serialised with the appends to its streams. If its receipt shows that the server has fewer records,
+	// the next append reports that.
 	SoleWriter bool
 	// StaleReads lets a client with the addresses of a pair read without the machine confirming that it is current. That
 	// saves each read a request to the bucket, and works while the bucket is unreachable. During a failover, such a read
@@ -125,6 +128,7 @@ type Client struct {
 	others  *http.Client
 	met     atomic.Bool // the server has answered
 	link    link
+	retries retries
 	pair    *pair // nil with one address
 
 	lessons atomic.Pointer[lessons] // of the last call of Send; nil while another call has them

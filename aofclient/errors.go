@@ -134,7 +134,13 @@ func (rq *request) lost(err error) error {
 // An append that expects a seq which no record gets was never done.
 func (rq *request) settles(err error) bool {
 	var answer *AnswerError
-	refused := errors.As(err, &answer) && answer.Kind == "mismatch"
+	if !errors.As(err, &answer) {
+		return false
+	}
+	refused := answer.Kind == "mismatch"
+	if rq.window != 0 { // the server looks for an earlier attempt before anything that can give these refusals
+		return refused || answer.Kind == "key-reused"
+	}
 	return refused && (rq.expect == never || rq.repeats && answer.first <= rq.expect)
 }
 
@@ -207,10 +213,11 @@ func refusal(rq *request, res *http.Response) *failure {
 			if p.Kind == "token" && res.Request != nil && res.Request.Header.Get("Authorization") == "" {
 				p.Detail = "the server requires a token: set Options.Token to what `aof token create` printed"
 			}
-			if rq.bucket && (p.Kind == "no-route" || strings.HasPrefix(p.Detail, "there is no parameter ")) {
+			unknown := strings.HasPrefix(p.Detail, "there is no parameter ") && !strings.Contains(p.Detail, `"request"`)
+			if rq.bucket && (p.Kind == "no-route" || unknown) {
 				p.Kind, p.Detail = "invalid", "the server is too old to report which records are in its bucket: upgrade it"
 			}
-			if rq.commit != nil && p.Kind == "no-route" {
+			if rq.commit != nil && rq.changes && p.Kind == "no-route" {
 				p.Kind, p.Detail = "invalid", "the server is too old for commits: upgrade it"
 			}
 			f := rq.refused(&p)
@@ -285,12 +292,12 @@ func (rq *request) refused(p *problem) *failure {
 	switch p.Kind {
 	case "starting", "closing", "not-leader":
 		f.reached, f.follows = false, true
-	case "full", "unavailable": // as the store says it, which has waited already
+	case "full", "unavailable", "too-many": // as the store says it, which has waited already
 		f.passes = false
 	case "mismatch":
 		e.first = p.First
 	case "unsettled": // another attempt finds out
-		f.maybe = rq.repeats && !rq.unsure
+		f.maybe = (rq.repeats || rq.window != 0) && !rq.unsure
 		f.passes, rq.unsure = f.maybe, true
 	}
 	return f
@@ -301,6 +308,7 @@ var kinds = map[string]error{
 	"would-block": aof.ErrWouldBlock, "closing": aof.ErrClosed, "locked": aof.ErrLocked, "stale": aof.ErrStale, "unavailable": aof.ErrUnavailable,
 	"fenced": aof.ErrFenced, "read-only": aof.ErrReadOnly, "not-found": aof.ErrNotFound, "exists": aof.ErrExists, "invalid": aof.ErrInvalid,
 	"too-large": aof.ErrTooLarge, "version": aof.ErrVersion, "not-leader": aof.ErrWouldBlock,
+	"key-reused": aof.ErrKeyReused, "too-many": aof.ErrTooMany, "replaced": aof.ErrReplaced,
 }
 
 // typed is the error of package aof that the store returned on the other side; nil if it was none.
@@ -314,7 +322,7 @@ func (rq *request) typed(p *problem) error {
 		}
 		return &aof.MismatchError{Stream: rq.stream, Expected: rq.expect, Next: p.Next}
 	case "trimmed":
-		return &aof.TrimmedError{First: p.First}
+		return &aof.TrimmedError{First: p.First, Stream: p.Stream}
 	case "diverged":
 		if rq.stream == "" { // it was a position among all of them
 			return aof.ErrDiverged

@@ -57,13 +57,16 @@ type bucketWait struct {
 	answer      bucketAnswer  // the last one
 	proof       url.Values    // see lane.originOf
 	again       *request      // the append, if the next leader of a pair can be asked to repeat it
+	moved       aof.Seq       // by which the seqs have changed, because a new leader has appended the records again; may wrap
+	waiting     int           // callers that have not returned; the lane's mutex guards it
+	release     func()        // frees the request's number
 	verdict     error         // of that leader, if it lacks the records and cannot take them
 }
 
 // newBucketWait is the wait behind an append that the server has answered.
 func newBucketWait(st *Stream, rq *request, first, last aof.Seq, answer bucketAnswer) *bucketWait {
 	w := &bucketWait{st: st, first: first, last: last, turn: make(chan struct{}, 1), durable: true, answer: answer}
-	if rq.repeats && st.c.pair != nil {
+	if rq.repeats && st.c.pair != nil || rq.window != 0 {
 		w.again = rq
 	}
 	return w
@@ -82,18 +85,25 @@ func (e *takenBackError) Unwrap() error { return &e.DivergedError }
 func (w *bucketWait) acrossTakeover(ctx context.Context) error {
 	for rest := (pause{}); w.verdict == nil; {
 		err := w.poll(ctx)
-		if w.again == nil || !errors.Is(err, aof.ErrClosed) && !errors.Is(err, aof.ErrFenced) {
+		resends := errors.Is(err, aof.ErrClosed) || errors.Is(err, aof.ErrFenced)
+		if w.again != nil && w.again.window != 0 {
+			resends = w.again.resends(err)
+		}
+		if w.again == nil || !resends {
 			return err
 		}
 		w.st.lane.awaitOpen(ctx, 0, w.first)
 		if rest.wait(ctx, 0, nil) != nil {
 			return inVain(ctx, err)
 		}
-		var answer bucketAnswer
+		var answer appendAnswer
 		err = w.st.c.call(ctx, w.again, &answer)
 		switch {
 		case err == nil:
-			w.answer = answer
+			w.answer, w.moved = answer.bucketAnswer, w.moved+answer.First-w.first
+			if w.again.window != 0 {
+				w.first, w.last = answer.First, answer.Last
+			}
 		case w.again.settles(err) && !errors.Is(err, aof.ErrUnsettled):
 			why := fmt.Sprintf("a failover rolled back records %d..%d before they were uploaded: they are not in the stream, "+
 				"and may be appended again", w.first, w.last)
@@ -128,20 +138,24 @@ func (ln *lane) awaitOpen(ctx context.Context, from, before aof.Seq) (waited boo
 func (ln *lane) release(l *load) {
 	ln.mu.Lock()
 	defer ln.mu.Unlock()
+	if l.wait.waiting--; l.wait.waiting == 0 {
+		l.wait.release()
+	}
 	if i := slices.Index(ln.open, l); i >= 0 {
 		ln.open = slices.Delete(ln.open, i, i+1)
 		close(l.over)
 	}
 }
 
-// share is poll for one of the appends that travelled together.
-func (w *bucketWait) share(ctx context.Context) error {
+// share is poll for one of the appends that travelled together. moved is to be added to their seqs.
+func (w *bucketWait) share(ctx context.Context) (moved aof.Seq, err error) {
 	select {
 	case w.turn <- struct{}{}:
 		defer func() { <-w.turn }()
-		return w.acrossTakeover(ctx)
+		err = w.acrossTakeover(ctx)
+		return w.moved, err
 	case <-ctx.Done():
-		return ctxerr.Error(ctx)
+		return 0, ctxerr.Error(ctx)
 	}
 }
 

@@ -1,6 +1,7 @@
 package aofclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -60,6 +61,7 @@ type load struct {
 	records int
 	expect  aof.Seq
 	ack     aof.Ack
+	key     string
 	wait    *bucketWait // with aof.AckBucket, once the records are durable
 	done    chan struct{}
 	over    chan struct{} // while it is among the lane's open ones; closed when its caller returns
@@ -73,7 +75,7 @@ type load struct {
 
 // joins reports whether two appends may travel together.
 func (l *load) joins(other *load) bool {
-	return l.expect == 0 && other.expect == 0 && !l.alone && !other.alone && l.ack == other.ack
+	return l.expect == 0 && other.expect == 0 && !l.alone && !other.alone && l.ack == other.ack && l.key+other.key == ""
 }
 
 // flight is a request with appends. Its lane's mutex guards loads, arrived and last.
@@ -86,6 +88,7 @@ type flight struct {
 	arrived bool // what it carries may have arrived, or is on its way
 	last    error
 	wait    *bucketWait
+	release func() // frees the number of its request
 }
 
 // add lets an append begin.
@@ -197,6 +200,13 @@ func (f *flight) waited() (n int) {
 	return n
 }
 
+// appendAnswer is the response to an append.
+type appendAnswer struct {
+	First aof.Seq `json:"first"`
+	Last  aof.Seq `json:"last"`
+	bucketAnswer
+}
+
 // fly sends what the flight carries until it is answered.
 func (f *flight) fly() {
 	ln := f.lane
@@ -210,17 +220,14 @@ func (f *flight) fly() {
 		}
 		defer ln.endTurn()
 	}
-	for {
-		if err := f.learn(); err != nil {
+	for numbered := !c.o.SoleWriter; ; f.release() {
+		if err := f.learn(numbered); err != nil {
 			f.land(0, err)
 			return
 		}
 		rq, counted := f.request()
-		var done struct {
-			First aof.Seq `json:"first"`
-			Last  aof.Seq `json:"last"`
-			bucketAnswer
-		}
+		f.release = c.retries.guard(rq, numbered)
+		var done appendAnswer
 		rq.take = func(res *http.Response) error {
 			wire.NoteEnd(f.ctx, res.Header)
 			err := takeJSON(rq, res, &done)
@@ -230,6 +237,10 @@ func (f *flight) fly() {
 			return err
 		}
 		err := f.carry(rq)
+		if numbered && c.retries.refusesNumber(err) {
+			numbered = false
+			continue
+		}
 		var faster *aof.MismatchError
 		if errors.As(err, &faster) && !errors.Is(err, aof.ErrUnsettled) {
 			if counted && faster.Next < rq.expect && ln.awaitOpen(f.ctx, faster.Next, rq.expect) {
@@ -243,6 +254,7 @@ func (f *flight) fly() {
 		}
 		if err == nil && rq.bucket {
 			f.wait = newBucketWait(ln.st, rq, done.First, done.Last, done.bucketAnswer)
+			f.wait.release = f.release
 		}
 		f.land(done.First, err)
 		return
@@ -257,8 +269,14 @@ const never = aof.Seq(math.MaxInt64)
 //
 // What cannot be sent again asks for that too once an answer was lost. A proxy that does not reach its server gives one such answer after the
 // other, and so only those that were on their way are in doubt.
-func (f *flight) learn() error {
+func (f *flight) learn(numbered bool) error {
 	ln := f.lane
+	keyed := f.loads[0].key != ""
+	if numbered || keyed {
+		if err := ln.st.c.learn(f.carry); err != nil || len(f.loads) == 0 {
+			return cmp.Or(err, errors.New("nobody waits for the append any more"))
+		}
+	}
 	ln.mu.Lock()
 	expect, next, untold := f.loads[0].expect, ln.next, ln.untold
 	ln.untold = nil
@@ -270,7 +288,7 @@ func (f *flight) learn() error {
 	if !ln.st.c.o.SoleWriter {
 		known = expect != 0 || ln.st.c.link.state.Load().sure()
 	}
-	if known {
+	if known || keyed {
 		return nil
 	}
 	rq := &request{
@@ -328,7 +346,9 @@ func (f *flight) request() (rq *request, counted bool) {
 	ln.mu.Lock()
 	defer ln.mu.Unlock()
 	rq = &request{stream: ln.st.name, method: http.MethodPost, typ: wire.TypeItems, changes: true, expect: f.loads[0].expect}
-	if counted = ln.st.c.o.SoleWriter && rq.expect == 0; counted {
+	rq.key = f.loads[0].key
+	sole := ln.st.c.o.SoleWriter && rq.key == ""
+	if counted = sole && rq.expect == 0; counted {
 		rq.expect = ln.next
 	}
 	query := url.Values{}
@@ -342,7 +362,7 @@ func (f *flight) request() (rq *request, counted bool) {
 		query.Set("expect_next", strconv.FormatUint(uint64(rq.expect), 10))
 		rq.again = true
 	}
-	if rq.repeats = ln.st.c.o.SoleWriter; rq.repeats {
+	if rq.repeats = sole; rq.repeats {
 		query.Set("repeat", "true")
 	}
 	wire.AskEnd(f.ctx, query)
@@ -367,7 +387,7 @@ func with(u *url.URL, query url.Values) *url.URL {
 func (f *flight) carry(rq *request) error {
 	t := tries{c: f.lane.st.c, rq: rq, began: time.Now()}
 	for f.board(rq, t.doubt) {
-		fail := t.c.attempt(f.ctx, rq)
+		fail := t.attempt(f.ctx)
 		if fail == nil {
 			return nil
 		}
@@ -395,7 +415,9 @@ func (f *flight) board(rq *request, again bool) bool {
 		_, has := l.ctx.Deadline()
 		rq.patient = rq.patient || has
 		if rq.probes {
-			rq.body = [][]byte{wire.AppendItem(nil, wire.ItemData, nil)}
+			if rq.changes {
+				rq.body = [][]byte{wire.AppendItem(nil, wire.ItemData, nil)}
+			}
 			continue
 		}
 		rq.body = append(rq.body, l.body)
@@ -430,6 +452,9 @@ func (f *flight) land(first aof.Seq, err error) {
 			ln.most = min(ln.most+ln.most/8+1, mostFreight)
 		}
 	}
+	if f.release != nil && (f.wait == nil || f.wait.waiting == 0) {
+		f.release()
+	}
 	ln.flights--
 	ln.start()
 }
@@ -459,7 +484,10 @@ func (f *flight) share(at aof.Seq, err error) {
 				l.err = err
 			default:
 				l.first, l.wait, l.body = at, f.wait, nil
-				if f.wait != nil && f.wait.again != nil {
+				if f.wait != nil {
+					f.wait.waiting++
+				}
+				if f.wait != nil && f.wait.again != nil && f.wait.again.repeats {
 					l.over, f.lane.open = make(chan struct{}), append(f.lane.open, l)
 				}
 			}
@@ -469,7 +497,7 @@ func (f *flight) share(at aof.Seq, err error) {
 	}
 	var other *aof.MismatchError
 	switch {
-	case errors.Is(err, aof.ErrUnsettled):
+	case errors.Is(err, aof.ErrUnsettled), len(f.loads) > 0 && f.loads[0].key != "": // a repeat has older seqs
 		f.lane.next = 0
 	case errors.As(err, new(*behindError)): // the lane has learned which record is next
 	case errors.As(err, &other):

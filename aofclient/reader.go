@@ -31,7 +31,7 @@ func (st *Stream) Read(ctx context.Context, o aof.ReaderOptions) iter.Seq2[aof.R
 		defer func() { _ = r.Close() }() // which never fails
 		for rec, err := range r.All(ctx) {
 			if err == nil {
-				rec = rec.Clone().WithCursor(r.Cursor())
+				rec = rec.Clone()
 			}
 			if !yield(rec, err) {
 				return
@@ -311,6 +311,7 @@ func (r *Reader) record(rec *aof.Record, content []byte) error {
 		return r.broken(fmt.Errorf("record %d follows record %d", at.Seq, r.at.Seq))
 	}
 	r.before.Fill(rec)
+	*rec = rec.WithCursor(at)
 	r.at, r.tail, r.pause = at, false, pause{}
 	return nil
 }

@@ -1,6 +1,7 @@
 package aofclient
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -45,6 +47,11 @@ type request struct {
 	prompt  bool     // its answer begins at once, and lasts until hangUp
 	waits   bool     // for what comes. While the server is not reached it does not, so that the answer tells when that is back
 	hangUp  context.CancelFunc
+	key     string                     // its idempotency key; "" is none
+	window  time.Duration              // after sent, for which the server recognises a repeat by its key or number; 0 if it does not
+	sent    time.Time                  // of the first attempt that may have been applied
+	applied bool                       // an earlier call has seen it applied
+	missed  bool                       // see resends
 	commit  *aof.Commit                // that it carries; nil is none
 	leave   func()                     // ends the attempt at a machine of a pair
 	trouble *atomic.Pointer[string]    // what went wrong last, for whoever stops waiting; nil if nobody does
@@ -77,9 +84,9 @@ func (c *Client) do(ctx context.Context, rq *request) error {
 
 // run is do for whoever sees to the end of the context.
 func (c *Client) run(ctx context.Context, rq *request) error {
-	t := tries{c: c, rq: rq, began: time.Now()}
+	t := tries{c: c, rq: rq, began: time.Now(), doubt: rq.applied}
 	for {
-		f := c.attempt(ctx, rq)
+		f := t.attempt(ctx)
 		if f == nil {
 			return nil
 		}
@@ -99,6 +106,16 @@ type tries struct {
 	why   error // what the last one met that came to its end
 }
 
+// attempt sends the request once more, unless the server may have forgotten an earlier attempt.
+func (t *tries) attempt(ctx context.Context) *failure {
+	if !t.doubt {
+		t.rq.sent = time.Now()
+	} else if t.rq.window != 0 && !t.rq.mayRepeat() {
+		return &failure{err: cmp.Or(t.why, errors.New("the time for a retry has passed")), began: t.c.link.state.Load()}
+	}
+	return t.c.attempt(ctx, t.rq)
+}
+
 // next returns when it is time for another attempt, or the error of the whole request.
 func (t *tries) next(ctx context.Context, f *failure) error {
 	t.doubt = t.doubt || f.maybe && !t.rq.probes
@@ -115,8 +132,12 @@ func (t *tries) next(ctx context.Context, f *failure) error {
 	}
 	unmet := !t.c.met.Load() && !t.doubt && !deadline && time.Since(t.began) >= t.c.o.FirstWait
 	waits := t.pause.n > 0 || f.after > 0 // the second attempt follows at once
-	away := t.c.o.MostWait != 0 && waits && !f.reached && time.Since(t.began) >= t.c.o.MostWait
-	if !f.passes || t.doubt && !t.rq.again || unmet || away {
+	most := t.c.o.MostWait
+	if most != 0 && t.doubt && t.rq.window != 0 && t.c.o.RetryWait > 0 {
+		most = max(most, t.c.o.RetryWait)
+	}
+	away := most != 0 && waits && !f.reached && time.Since(t.began) >= most
+	if !f.passes || t.doubt && !t.rq.mayRepeat() || unmet || away {
 		if f.maybe && !f.reached {
 			t.c.link.doubted(f)
 		}
@@ -282,6 +303,9 @@ func (c *Client) send(ctx context.Context, rq *request) *failure {
 	}
 	if rq.current {
 		r.Header[wire.CurrentHeader] = []string{"true"}
+	}
+	if rq.key != "" { // in lower case, or net/http would repeat the request without saying so
+		r.Header[strings.ToLower(wire.KeyHeader)] = []string{strconv.QuoteToASCII(rq.key)}
 	}
 	if rq.accept != "" {
 		r.Header["Accept"] = []string{rq.accept}

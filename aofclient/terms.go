@@ -38,6 +38,7 @@ func (c *Client) Terms(ctx context.Context, stream string) (Terms, error) {
 	if err := c.call(ctx, rq, &who); err != nil {
 		return Terms{}, err
 	}
+	c.retries.hear(&who)
 	t := Terms{May: who.May, MaxRecord: who.MaxRecord, MaxBatch: who.MaxBatch, Incomplete: who.Incomplete}
 	if t.Server, t.Role = c.address, who.Role; rq.at != nil {
 		t.Server = rq.at.base.String()

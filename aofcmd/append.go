@@ -34,6 +34,10 @@ With --expect-next SEQ, the first record is appended only if its sequence number
 Otherwise append reports the actual next number and exits with 1, even if the input is empty.
 A missing stream or store is created only if SEQ is 1.
 
+With --idempotency-key, the whole input is one commit, which must fit into max_batch. Repeating
+the command within key_age (an hour by default) appends nothing, and reports the first result
+with "repeated":true. The same key with other records exits with 1.
+
 With --follow, append sends each line of one file once, as it is written, until a signal stops
 it (exit code 0). It saves its position in the --state file, and resumes after log rotation and
 restarts. Without a state file it starts at the beginning. Errors are reported and retried.
@@ -95,6 +99,9 @@ func (a *app) appendCommand() *cobra.Command {
 				const do = "omit --ack, and set upload_every on the server"
 				return usagef(do, "--ack bucket waits at the end of the input, which --follow never reaches")
 			}
+			if cmd.Flags().Changed(keyFlag) {
+				return appendOnce(cmd, a, args, &o, format)
+			}
 			_, isFile := a.in.(*os.File)
 			a.lasts = follow || len(args) == 1 && isFile
 			// a.open is set in a server that runs this command for a client. There, --follow comes from a follower of
@@ -128,6 +135,7 @@ func (a *app) appendCommand() *cobra.Command {
 	f.BoolVarP(&follow, "follow", "f", false, "keep appending new lines of the file, across log rotation")
 	f.StringVar(&state, "state", "", "with --follow: save the position in this `FILE` (default .NAME.aof beside the log)")
 	f.Var(&expect, "expect-next", "append only if this is the stream's next sequence number")
+	f.String(keyFlag, "", "append the input only once for this `KEY`")
 	f.Var(&behind, behindFlag, "internal, for append --follow")
 	f.Lookup(behindFlag).Hidden = true
 	return a.jsonFlag(a.changeFlags(cmd))

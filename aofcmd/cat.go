@@ -108,6 +108,7 @@ type catOptions struct {
 	keepGoing       bool
 	format          oneOf
 	prefixed        bool
+	consumer        string
 	file            string
 	stream          streamNumber
 }
@@ -145,6 +146,8 @@ func (a *app) catCommand() *cobra.Command {
 				}
 			}
 			switch {
+			case cmd.Flags().Changed("consumer"):
+				return catConsumer(cmd, a, args, &o)
 			case a.bucket != "": // it has only uploaded records, and no lock
 				o.inBucket, o.readOnly = false, true
 			case a.open != nil, a.server != nil, a.pair.role != "": // a pair's directory may be outdated at any time
@@ -177,6 +180,7 @@ func (a *app) catCommand() *cobra.Command {
 	f.BoolVar(&o.local, "local", false, "do not read from the bucket")
 	f.BoolVar(&o.inBucket, "in-bucket", false, "only records that have been uploaded")
 	f.BoolVar(&o.keepGoing, "keep-going", false, "skip records that cannot be read")
+	f.StringVar(&o.consumer, "consumer", "", "print the unhandled records of the consumer `NAME`, and store its position")
 	f.StringVar(&o.file, "file", "", "read only this pack or journal file, without a store")
 	f.Var(&o.stream, "stream", "with --file: print only the stream with this ID")
 	return a.settingFlags(cmd, storeSettings)

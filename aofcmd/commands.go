@@ -39,14 +39,16 @@ func commands() []command {
 	byStream := ofStore(0)               // the command, or its route, checks each stream
 	ofAppend := ofStream(aofhttp.Append) // it also needs aofhttp.Create to create the stream
 	const (
-		cold    = "config cold"
-		limits  = "config retention-age retention-bytes retention-records"
-		serving = "config cold hot-budget warm-budget local-age retention-age retention-bytes must-exist"
+		appendTexts = "delimiter type header " + keyFlag
+		cold        = "config cold"
+		limits      = "config retention-age retention-bytes retention-records"
+		serving     = "config cold hot-budget warm-budget local-age retention-age retention-bytes must-exist"
 	)
 	return []command{
-		{"append", "", (*app).appendCommand, "Records", onLeader, ofAppend, always, "", "delimiter type header"},
-		{"cat", "", (*app).catCommand, "Records", anywhere, ofStreams, never, "cold", "type find"},
-		{"commit", "", commitCommand, "Records", onLeader, byStream, always, "", ""},
+		{"append", "", (*app).appendCommand, "Records", onLeader, ofAppend, always, "", appendTexts},
+		{"cat", "", (*app).catCommand, "Records", anywhere, ofStreams, never, "cold", "type find consumer"},
+		{"commit", "", commitCommand, "Records", onLeader, byStream, always, "", keyFlag},
+		{"consumer", "", consumerCommand, "Records", onLeader, byStream, consumerWrites, "", ""},
 		{"ls", "", (*app).lsCommand, "Records", anywhere, byStream, never, "", ""},
 		{"send", "", sendCommand, "Records", alwaysHere, nil, sendWrites, "", ""},
 		{"serve", "", (*app).serveCommand, "Server and status", localOnly, nil, never, serving, ""},
@@ -99,6 +101,8 @@ func unlessDry(flags *pflag.FlagSet, _ []string) bool  { return !isOn(flags, "dr
 func sendWrites(flags *pflag.FlagSet, _ []string) bool { return isOn(flags, "stop") }
 func tokenWrites(_ *pflag.FlagSet, args []string) bool { return args[0] != "list" } // a new secret must not be lost
 func keptWrites(_ *pflag.FlagSet, args []string) bool  { return len(args) > 0 && args[0] == "append" }
+
+func consumerWrites(_ *pflag.FlagSet, args []string) bool { return args[0] != "ls" }
 
 func repairWrites(flags *pflag.FlagSet, args []string) bool {
 	return !isOn(flags, "dry-run") && (len(args) > 0 || isOn(flags, "give-up"))

@@ -36,7 +36,11 @@ is created with the metadata_base64 and retention of its part, unless the part h
 
 The exit code is 0 only if the commit is durable (and uploaded, with --ack bucket). It is 1 if
 a condition failed and 2 if FILE is invalid; in both cases nothing was appended. If the server's
-response is lost, it is 4, and the commit may have been applied.
+response is lost, the commit is resent and applied once. If that fails too, the exit code is 4,
+and the commit may have been applied.
+
+With --idempotency-key, repeating the command within key_age (an hour by default) appends nothing
+and reports the first commit, with "repeated":true. The same key with other records exits with 1.
 
 With --json, cursor points after the last record of a part. failed lists the failed conditions,
 indexed from 0. diverged means that the cursor belongs to another stream or another history:
@@ -73,10 +77,14 @@ func commitCommand(a *app) *cobra.Command {
 			if ack.value == "bucket" {
 				commit.Ack = aof.AckBucket
 			}
+			if commit.IdempotencyKey, err = idempotencyKey(cmd.Flags()); err != nil {
+				return err
+			}
 			a.retains = true
-			return runCommit(cmd.Context(), a, commit)
+			return runCommit(cmd.Context(), a, commit, func(done wire.Committed) any { return commitReport{Committed: done} })
 		},
 	}
+	cmd.Flags().String(keyFlag, "", "apply the commit only once for this `KEY`")
 	cmd.Flags().Var(&ack, "ack", "wait until the commit is on the disk, or also in the bucket")
 	return a.jsonFlag(a.changeFlags(cmd))
 }
@@ -94,23 +102,9 @@ func readCommit(ctx context.Context, a *app, file string) (*aof.Commit, error) {
 		return nil, err
 	}
 	defer ins.close()
-	stop := make(chan struct{})
-	defer close(stop)
-	var text []byte
-	for chunks := records.ReadAhead(ins[0].r, stop); err == nil; {
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case c := <-chunks:
-			text, err = append(text, c.Data...), c.Err
-		}
-		if len(text) > mostCommit {
-			return nil, usagef("use `aof append` for input of any size", "%s is larger than %s, the limit for a commit",
-				ins[0].name, sizeText(mostCommit))
-		}
-	}
-	if !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("read %s: %w", ins[0].name, err)
+	text, err := readWhole(ctx, ins[0], mostCommit)
+	if err != nil {
+		return nil, err
 	}
 	commit, err := wire.ParseCommit(text, math.MaxInt, func(int64) error { return nil })
 	if err != nil {
@@ -124,8 +118,30 @@ func readCommit(ctx context.Context, a *app, file string) (*aof.Commit, error) {
 	return commit, nil
 }
 
-// runCommit carries out a commit wherever the store is open.
-func runCommit(ctx context.Context, a *app, commit *aof.Commit) error {
+// readWhole reads an input of at most most bytes.
+func readWhole(ctx context.Context, in input, most int) (text []byte, err error) {
+	stop := make(chan struct{})
+	defer close(stop)
+	for chunks := records.ReadAhead(in.r, stop); err == nil; {
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case c := <-chunks:
+			text, err = append(text, c.Data...), c.Err
+		}
+		if len(text) > most {
+			return nil, usagef("use `aof append` without a key for input of any size",
+				"%s is larger than %s, the limit for a commit", in.name, sizeText(int64(most)))
+		}
+	}
+	if !errors.Is(err, io.EOF) {
+		return nil, fmt.Errorf("read %s: %w", in.name, err)
+	}
+	return text, nil
+}
+
+// runCommit carries out a commit wherever the store is open. form converts its report for --json.
+func runCommit(ctx context.Context, a *app, commit *aof.Commit, form func(wire.Committed) any) error {
 	began := time.Now()
 	var receipt aof.Receipt
 	var result error
@@ -137,7 +153,7 @@ func runCommit(ctx context.Context, a *app, commit *aof.Commit) error {
 		}
 		defer unlessSoon(longWait, func() { noteWait(a.note, s) })()
 		receipt, err := s.Commit(ctx, commit)
-		if err = endCommit(a, commit, receipt, began, err); err == nil {
+		if err = endCommit(a, commit, form, receipt, began, err); err == nil {
 			a.catchUp(ctx, s)
 		}
 		return err
@@ -156,7 +172,7 @@ func runCommit(ctx context.Context, a *app, commit *aof.Commit) error {
 	if !beside {
 		return err
 	}
-	return endCommit(a, commit, receipt, began, result)
+	return endCommit(a, commit, form, receipt, began, result)
 }
 
 // needsNoRecords reports whether a commit can succeed in a new store.
@@ -204,7 +220,9 @@ func (s *remote) onlyAtLeader(receipt aof.Receipt, early *aof.UnsettledError) er
 }
 
 // endCommit prints the report of a commit, or explains its error.
-func endCommit(a *app, commit *aof.Commit, receipt aof.Receipt, began time.Time, err error) error {
+func endCommit(
+	a *app, commit *aof.Commit, form func(wire.Committed) any, receipt aof.Receipt, began time.Time, err error,
+) error {
 	report := commitReport{Committed: wire.OfReceipt(commit, receipt)}
 	var unsettled *aof.UnsettledError
 	var refused *aof.ConditionError
@@ -220,6 +238,11 @@ func endCommit(a *app, commit *aof.Commit, receipt aof.Receipt, began time.Time,
 			code: exitDamage, err: err, what: plain(refused),
 			do: "nothing was appended. Read the new records in these streams before you retry",
 		}
+	case errors.Is(err, aof.ErrKeyReused):
+		const what = "the idempotency key was used before, with other records"
+		return &failure{code: exitDamage, err: err, what: what, do: "nothing was appended. Use a new key for new records"}
+	case errors.Is(err, aof.ErrTooMany):
+		return &failure{code: exitUnavailable, err: err, what: plain(err), do: "nothing was appended"}
 	case errors.Is(err, aof.ErrTooLarge):
 		do := "nothing was appended. Split the commit, or raise max_batch or max_record: `aof config` shows them"
 		return &failure{code: exitUsage, err: err, what: plain(err), do: do}
@@ -227,10 +250,14 @@ func endCommit(a *app, commit *aof.Commit, receipt aof.Receipt, began time.Time,
 		return err
 	}
 	report.Seconds = time.Since(began).Seconds()
-	return a.report(report, func(w io.Writer) {
+	appended := "appended"
+	if receipt.Repeated {
+		appended = "already appended with this key"
+	}
+	return a.report(form(report.Committed), func(w io.Writer) {
 		for _, p := range receipt.Parts {
 			count := plural(uint64(p.Last-p.First+1), "record")
-			fmt.Fprintf(w, "%s: %s appended (%s)\n", quoteName(p.Stream), count, seqRange(p.First, p.Last))
+			fmt.Fprintf(w, "%s: %s %s (%s)\n", quoteName(p.Stream), count, appended, seqRange(p.First, p.Last))
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -38,6 +39,9 @@ func (a *app) connect(ctx context.Context, name string, waits bool) (_ *remote, 
 			return nil, err
 		}
 		address, o.Token, o.Logger, s.outage.waits = a.at.where(), a.secret, slog.New(&s.outage), waits
+	}
+	if o.RetryWait = a.lockWait; strings.Contains(address, ",") && a.server != nil {
+		o.RetryWait = max(a.lockWait, time.Minute) // long enough for a failover
 	}
 	if s.outage.waits {
 		o.MostWait, o.Logger = 0, slog.New(&s.outage)

@@ -105,6 +105,7 @@ func (a *app) serve(ctx context.Context) error {
 	}
 	so.Waiting = func(why error) { a.noteWaiting(listenFailure(o, why).Error()) }
 	so.Origins, so.MetricsOf, so.MaxLive = list(o.Origins), list(o.MetricsStreams), int(o.MaxFollowers)
+	so.NoRequestNumbers = o.NoRequestNumbers
 	s, err := serve.Listen(ctx, so)
 	if err != nil {
 		return listenFailure(o, err)

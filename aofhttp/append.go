@@ -20,6 +20,7 @@ const roomWait = 2 * time.Second
 
 var appendParams = []string{
 	"split", "create", "ack", "expect_next", "repeat", "event_time", "year", "wait", "type", "header", wire.IfHas,
+	wire.RequestParam,
 }
 
 // append appends the records in the body as one batch.
@@ -35,7 +36,8 @@ func (c *call) append() error {
 	if ask.create && errors.Is(err, aof.ErrNotFound) {
 		err = c.may(Create, c.name)
 	}
-	if err != nil {
+	// The stream of a repeat may have been deleted since.
+	if err != nil && (!ask.retry.guarded() || !errors.Is(err, aof.ErrNotFound)) {
 		return err
 	}
 	done := stored{st: st, status: http.StatusCreated}
@@ -43,11 +45,21 @@ func (c *call) append() error {
 		return err
 	}
 	tellOrigin(c, ask.ack)
+	if done.Repeated {
+		done.status = http.StatusOK
+		tellRepeated(c)
+	}
 	if ask.ack != aof.AckBucket {
 		return c.appended(done.status, &done.Appended)
 	}
 	c.Release()
-	bucket, status := awaitBucket(c, done.st, done.First, done.Last, ask.wait)
+	var bucket bucketAnswer
+	var status int
+	if done.st == nil { // it has been deleted
+		bucket, status = notInBucket(c, done.First, done.Last, aof.ErrNotFound)
+	} else {
+		bucket, status = awaitBucket(c, done.st, done.First, done.Last, ask.wait)
+	}
 	done.Seconds = time.Since(c.began).Seconds()
 	return c.answer(cmp.Or(status, done.status), &appended{done.Appended, bucket})
 }
@@ -83,9 +95,12 @@ func (s *stored) fromBody(c *call, ask *appendAsk) error {
 	}
 	batch := aof.Batch{Records: entries, ExpectNext: ask.expect, Ack: aof.AckAccepted}
 	var first aof.Seq
-	if s.st == nil {
+	switch {
+	case ask.retry.guarded():
+		first, err = s.appendOnce(c, ask, &batch)
+	case s.st == nil:
 		s.st, first, err = c.beginWith(&batch)
-	} else {
+	default:
 		first, err = acceptInTurn(c, s.st, &batch, len(body.data))
 	}
 	var other *aof.MismatchError
@@ -95,7 +110,7 @@ func (s *stored) fromBody(c *call, ask *appendAsk) error {
 	case err != nil:
 	case ask.ack == aof.AckAccepted:
 		s.status = http.StatusAccepted
-	default:
+	case !ask.retry.guarded():
 		err = s.st.WaitDurable(c.ctx(), first+aof.Seq(len(entries))-1)
 	}
 	next := first + aof.Seq(len(entries))
@@ -218,7 +233,7 @@ func (c *call) repeated(st *aof.Stream, batch *aof.Batch, other *aof.MismatchErr
 			return other
 		}
 	}
-	c.w.Header().Set("Aof-Repeated", "true")
+	tellRepeated(c)
 	return nil
 }
 
@@ -249,6 +264,9 @@ func (c *call) appended(status int, a *wire.Appended) error {
 	if a.WithoutEventTime > 0 {
 		field("without_event_time", a.WithoutEventTime)
 	}
+	if a.Repeated {
+		b = append(b, `,"repeated":true`...)
+	}
 	b = append(b, `,"seconds":`...)
 	b = strconv.AppendFloat(b, time.Since(c.began).Seconds(), 'f', 6, 64)
 	return c.send(status, typeJSON, append(b, '}', '\n'))
@@ -261,14 +279,14 @@ type appendAsk struct {
 	ack                   aof.Ack
 	wait                  time.Duration // for the bucket
 	expect                aof.Seq
+	retry                 retry
 	cut                   func(*records) error
 	labels                aof.Entry // has the type and the headers of the parameters
 }
 
 func (c *call) askAppend() (ask appendAsk, err error) {
-	if c.r.Header.Get("Idempotency-Key") != "" {
-		return ask, problem("invalid", "Idempotency-Key is not supported. "+
-			"A single writer can retry without creating duplicates by using ?expect_next=SEQ&repeat=true")
+	if ask.retry, err = askRetry(c); err != nil {
+		return ask, err
 	}
 	if ask.cut, err = c.cutter(); err != nil || len(c.query) == 0 {
 		return ask, err

@@ -49,7 +49,9 @@ func whoAsks(c *call, stream string) []slog.Attr {
 	who := []slog.Attr{
 		slog.String("method", c.r.Method), slog.String("route", c.route.pattern), slog.String("caller", c.caller.Name), slog.String("from", c.from()),
 	}
-	if stream != "" {
+	if c.route.right == Consume {
+		who = append(who, slog.String("consumer", stream))
+	} else if stream != "" {
 		who = append(who, slog.String("stream", stream))
 	}
 	if query := c.r.URL.RawQuery; query != "" {

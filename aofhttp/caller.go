@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/state"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -16,16 +17,21 @@ func (c *call) describeCaller() error {
 	if c.h.paired { // clients ask a follower nothing else, and it should know before a takeover that it refuses them
 		c.noteRefusal("", err)
 	}
+	o, recovery := c.h.store.Options(), c.h.store.Recovery()
+	who := wire.CallerAnswer{May: []string{}, Role: c.h.role(), KeyAgeSeconds: o.KeyAge.Seconds()}
+	if !c.h.o.NoRequestNumbers {
+		who.RetrySeconds = state.RetryWindow.Seconds()
+	}
 	if err != nil {
-		return c.answer(http.StatusOK, &wire.CallerAnswer{May: []string{}, Role: c.h.role(), Refused: err.Error()})
+		who.Refused = err.Error()
+		return c.answer(http.StatusOK, &who)
 	}
 	t := c.h.turn()
 	if end := c.h.store.End(); t.Leads || end.Place > 0 { // otherwise a follower may not know its store yet
 		c.w.Header().Set(wire.StoreHeader, strconv.FormatUint(end.Store, 16))
 	}
-	o, recovery := c.h.store.Options(), c.h.store.Recovery()
-	who := wire.CallerAnswer{Name: c.caller.Name, May: []string{}, MaxRecord: o.MaxRecord, MaxBatch: min(o.MaxBatch, c.h.o.MaxBody), Waits: o.WhenFull == aof.WaitWhenFull}
-	who.Role, who.Stale = c.h.role(), t.Stale != nil
+	who.Name, who.MaxRecord, who.MaxBatch = c.caller.Name, o.MaxRecord, min(o.MaxBatch, c.h.o.MaxBody)
+	who.Waits, who.Stale = o.WhenFull == aof.WaitWhenFull, t.Stale != nil
 	who.Incomplete = recovery.ReadOnly != nil && len(recovery.Damage) > 0
 	stream := c.query.Get("stream")
 	for i := range rightNames[1:] {
@@ -34,7 +40,7 @@ func (c *call) describeCaller() error {
 		if right.ofStore() {
 			of = ""
 		}
-		if (stream != "" || right.ofStore()) && c.may(right, of) == nil {
+		if right != Consume && (stream != "" || right.ofStore()) && c.may(right, of) == nil {
 			who.May = append(who.May, right.String())
 		}
 	}

@@ -2,6 +2,7 @@ package aofhttp
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -20,51 +21,65 @@ type committed struct {
 
 // serveCommit appends the parts in the body, all or none.
 func serveCommit(c *call) error {
-	if c.r.Header.Get("Idempotency-Key") != "" {
-		return problem("invalid", "Idempotency-Key is not supported. To make retries safe, "+
-			"give the commit a condition on a stream that it appends to: a duplicate is then refused")
-	}
 	ack, wait, err := askAck(c)
 	if err != nil {
 		return err
 	}
-	receipt, done, err := commitBody(c, ack)
+	r, err := askRetry(c)
 	if err != nil {
 		return err
 	}
+	receipt, done, err := commitBody(c, &r, ack)
+	if err != nil {
+		return err
+	}
+	return answerCommit(c, receipt, done, ack, wait)
+}
+
+// answerCommit responds with the receipt of a commit. With ack=bucket it first waits for the bucket.
+func answerCommit(c *call, receipt aof.Receipt, answer committed, ack aof.Ack, wait time.Duration) error {
 	c.Release()
 	tellOrigin(c, ack)
-	answer, status := committed{Committed: done}, http.StatusCreated
-	switch ack {
-	case aof.AckAccepted:
+	status := http.StatusCreated
+	if ack == aof.AckAccepted {
 		status = http.StatusAccepted
-	case aof.AckBucket:
+	}
+	if receipt.Repeated {
+		status = http.StatusOK
+		tellRepeated(c)
+	}
+	if ack == aof.AckBucket {
 		status = cmp.Or(answer.awaitBucket(c, receipt, wait), status)
-	default:
 	}
 	answer.Seconds = time.Since(c.began).Seconds()
 	return c.answer(status, &answer)
 }
 
 // commitBody carries out the commit in the body. It waits until that is durable, unless ack asks for less.
-func commitBody(c *call, ack aof.Ack) (aof.Receipt, wire.Committed, error) {
+func commitBody(c *call, r *retry, ack aof.Ack) (aof.Receipt, committed, error) {
 	commit, err := readCommit(c)
 	if err != nil {
-		return aof.Receipt{}, wire.Committed{}, err
+		return aof.Receipt{}, committed{}, err
 	}
 	parts := slices.Clone(commit.Append) // as they were asked for
 	missing, err := admitCommit(c, commit)
 	if err != nil {
-		return aof.Receipt{}, wire.Committed{}, err
+		return aof.Receipt{}, committed{}, err
 	}
-	receipt, err := acceptCommit(c, commit)
-	if err == nil && ack != aof.AckAccepted {
+	accept := aof.AckAccepted
+	if commit.IdempotencyKey = r.key; commit.Progress != nil { // it may have no part to wait for afterwards
+		accept = ack
+	}
+	receipt, err := acceptCommit(r.within(c.ctx()), c, commit, accept)
+	if err == nil && ack != accept {
 		err = awaitDurable(c, receipt)
 	}
 	done := wire.OfReceipt(commit, receipt)
 	if errors.Is(err, aof.ErrUnsettled) {
 		p := ProblemOf(err)
 		p.Parts, err = done.Parts, p
+	} else if receipt.Repeated {
+		missing = nil
 	} else if err != nil {
 		missing = missing[:min(len(missing), 1)] // a refusal has made no stream, and gets one line
 	}
@@ -77,7 +92,7 @@ func commitBody(c *call, ack aof.Ack) (aof.Receipt, wire.Committed, error) {
 	if err == nil {
 		noteCommitted(c, commit)
 	}
-	return receipt, done, err
+	return receipt, committed{Committed: done}, err
 }
 
 func readCommit(c *call) (*aof.Commit, error) {
@@ -116,6 +131,11 @@ func storeTakes(commit *aof.Commit) (bytes int64) {
 // A part gets MustExist if the caller may not create its stream. So the store refuses it in the step that would create
 // the stream, and a deletion at the same moment gives the caller no right.
 func admitCommit(c *call, commit *aof.Commit) (missing []string, err error) {
+	if p := commit.Progress; p != nil {
+		if err := c.may(Consume, p.Session.Consumer); err != nil {
+			return nil, err
+		}
+	}
 	for i := range commit.If {
 		if err := need(c, Read, commit.If[i].Stream); err != nil {
 			return nil, err
@@ -172,7 +192,7 @@ func noteCommitted(c *call, commit *aof.Commit) {
 }
 
 // acceptCommit hands a commit to the store, in turn with the caller's large appends. It waits for room for a while.
-func acceptCommit(c *call, commit *aof.Commit) (aof.Receipt, error) {
+func acceptCommit(ctx context.Context, c *call, commit *aof.Commit, ack aof.Ack) (aof.Receipt, error) {
 	bytes := 0
 	for i := range commit.Append {
 		for j := range commit.Append[i].Records {
@@ -184,14 +204,17 @@ func acceptCommit(c *call, commit *aof.Commit) (aof.Receipt, error) {
 		return aof.Receipt{}, err
 	}
 	defer turn.Leave()
-	ctx, done := limitRoom(c.ctx())
+	ctx, done := limitRoom(ctx)
 	defer done()
-	commit.Ack = aof.AckAccepted
+	commit.Ack = ack
 	receipt, err := c.h.store.Commit(ctx, commit)
-	if err == nil && turn != nil {
+	if err == nil && turn != nil && len(receipt.Parts) > 0 {
 		if st, gone := streamOf(c, &receipt.Parts[0]); gone == nil {
 			turn.Accepted(st, receipt.Parts[0].Last)
 		}
+	}
+	if errors.Is(err, aof.ErrUnsettled) {
+		return receipt, err
 	}
 	return receipt, c.full(err)
 }
@@ -199,6 +222,9 @@ func acceptCommit(c *call, commit *aof.Commit) (aof.Receipt, error) {
 // awaitDurable waits for the disk as long as the client does. Its error is an *aof.UnsettledError.
 func awaitDurable(c *call, receipt aof.Receipt) (err error) {
 	for _, p := range receipt.Parts { // one durable part stands for all, and the stream of another may be deleted
+		if p.Cursor.Stream == 0 { // the stream of a repeat was deleted, durably and after the first commit
+			return nil
+		}
 		var st *aof.Stream
 		if st, err = streamOf(c, &p); err == nil {
 			err = st.WaitDurable(c.ctx(), p.Last)
@@ -229,8 +255,12 @@ func streamOf(c *call, p *aof.PartReceipt) (*aof.Stream, error) {
 // bucket has them all.
 func (a *committed) awaitBucket(c *call, receipt aof.Receipt, wait time.Duration) (status int) {
 	end := time.Now().Add(wait)
+	a.InBucket = new(true)
 	for i := 0; i < len(receipt.Parts) && status == 0; i++ {
 		p := &receipt.Parts[i]
+		if p.Cursor.Stream == 0 && i < len(receipt.Parts)-1 { // the other parts of a repeat stand for a deleted one
+			continue
+		}
 		if st, err := streamOf(c, p); err != nil {
 			a.bucketAnswer, status = notInBucket(c, p.First, p.Last, err)
 		} else {

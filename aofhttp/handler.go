@@ -26,6 +26,7 @@ import (
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/access"
+	"github.com/aof2/aof/internal/checkup"
 	"github.com/aof2/aof/internal/conns"
 	"github.com/aof2/aof/internal/sent"
 )
@@ -66,6 +67,9 @@ type Options struct {
 	Certificate func() (_ *x509.Certificate, refused error)
 	// History supplies the last hour's statistics for GET /v1/history. If it is nil, the route returns 404.
 	History *History
+	// NoRequestNumbers refuses the numbers with which aofclient makes its requests safe to retry. The client then
+	// reports a lost response as an error. The first numbered request upgrades the store's format.
+	NoRequestNumbers bool
 	// Origins lists the origins, such as https://app.example, that may use the handler from a browser (CORS).
 	Origins []string
 	// Logger, if set, receives server errors, audit lines and, at slog.LevelDebug, every request.
@@ -74,30 +78,31 @@ type Options struct {
 
 // Handler serves one store. It is safe for concurrent use.
 type Handler struct {
-	store    *aof.Store
-	o        Options
-	memory   *access.Budget
-	seats    seats
-	waits    seats           // of the requests that wait for the bucket
-	fewFiles bool            // and so fewer places than Options.MaxLive
-	paired   bool            // the store has a lease
-	sees     atomic.Bool     // as a follower, it has read the bucket
-	ending   context.Context // ends with Drain
-	drain    func()
-	logs     thrift
-	counts   counts
-	audits   atomic.Uint64
-	events   *events
-	streamed *events // that tell of streams
-	life     string  // a word that no other Handler has
-	census   census
-	sent     *sent.Server
-	senders  atomic.Pointer[sent.Health] // the last result of checkSenders
-	watch    *watch
-	refused  *refused
-	dir      atomic.Pointer[string] // of the store, once ServeLocal has named it
-	began    time.Time
-	api      func() object // its description, which has the routes, and is one
+	store     *aof.Store
+	o         Options
+	memory    *access.Budget
+	seats     seats
+	waits     seats           // of the requests that wait for the bucket
+	fewFiles  bool            // and so fewer places than Options.MaxLive
+	paired    bool            // the store has a lease
+	sees      atomic.Bool     // as a follower, it has read the bucket
+	ending    context.Context // ends with Drain
+	drain     func()
+	logs      thrift
+	counts    counts
+	audits    atomic.Uint64
+	events    *events
+	streamed  *events // that tell of streams
+	life      string  // a word that no other Handler has
+	census    census
+	sent      *sent.Server
+	senders   atomic.Pointer[sent.Health]       // the last result of checkSenders
+	consumers atomic.Pointer[checkup.Consumers] // the last result of checkConsumers
+	watch     *watch
+	refused   *refused
+	dir       atomic.Pointer[string] // of the store, once ServeLocal has named it
+	began     time.Time
+	api       func() object // its description, which has the routes, and is one
 }
 
 // New returns a Handler for a store. The caller must keep the store open while the Handler is in use, and close it.

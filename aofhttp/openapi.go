@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -53,6 +54,9 @@ type line[T any] struct {
 	Problem  *Problem       `json:"problem,omitempty"`
 }
 
+// fetched gives the response of a fetch a name for its schema.
+type fetched wire.Fetched[wire.Record]
+
 var abouts = map[string]about{
 	"GET /":                                  {"The web UI.", 200, webPage, nil},
 	"GET /page/{file}":                       {"Get a file of the web UI.", 200, pageForms, nil},
@@ -99,6 +103,17 @@ var abouts = map[string]about{
 	"GET /v1/lines":        {"Search log lines, from the newest or from a given time.", 200, linesAnswer{}, nil},
 	"GET /v1/lines/counts": {"Count matching log lines per time interval.", 200, countsAnswer{}, nil},
 
+	"POST /v1/receipts":            {"Get the receipt for an Idempotency-Key.", 200, committed{}, wire.Lookup{}},
+	"GET /v1/streams/{stream}/end": {"Get the cursor after all accepted records.", 200, streamEnd{}, nil},
+
+	"GET /v1/consumers":                        {"List the consumers, with their lag.", 200, wire.Consumers{}, nil},
+	"PUT /v1/consumers/{consumer}":             {"Create or change a consumer.", 204, nil, wire.ConsumerIn{}},
+	"DELETE /v1/consumers/{consumer}":          {"Delete a consumer.", 204, nil, nil},
+	"POST /v1/consumers/{consumer}/reset":      {"Move a consumer's position.", 204, nil, wire.Start{}},
+	"POST /v1/consumers/{consumer}/fetch":      {"Get a consumer's next records.", 200, fetched{}, nil},
+	"POST /v1/consumers/{consumer}/keep-alive": {"Keep a consumer's session active.", 204, nil, nil},
+	"POST /v1/consumers/{consumer}/leave":      {"End a consumer's session.", 204, nil, nil},
+
 	"POST /v1/commits": {
 		"Append to several streams atomically if all conditions hold. A condition requires the read permission, " +
 			"and creating a stream the create permission.", 201, committed{}, wire.Commit{},
@@ -111,7 +126,8 @@ var also = map[string][]int{
 	"POST /v1/streams/{stream}/records": {http.StatusOK, http.StatusAccepted},
 	"GET /v1/streams/{stream}/records":  {http.StatusNoContent},
 	"GET /v1/records":                   {http.StatusNoContent},
-	"POST /v1/commits":                  {http.StatusAccepted},
+	"POST /v1/commits":                  {http.StatusOK, http.StatusAccepted},
+	"POST /v1/receipts":                 {http.StatusAccepted},
 
 	"GET /v1/streams/{stream}/records/{seq}/bucket": {http.StatusAccepted},
 }
@@ -158,6 +174,10 @@ var params = map[string][2]string{
 	"GET /v1/records limit":                  {"string", "the maximum number of records, or all"},
 	"GET /v1/records contains":               {"string", "only records that contain this text"},
 	"GET /v1/streams/{stream}/records limit": {"string", "the maximum number of records, or all"},
+
+	"request": {"string", "CLIENT.NUMBER.LOWEST: makes the request safe to retry, as aofclient does"},
+	"session": {"string", "a random id of the process that runs the consumer"},
+	"timeout": {"string", "how long the session stays active after each request; 10s by default"},
 
 	"errors":                        {"boolean", "only lines at error level"},
 	"cursor":                        {"string", "resume at the began or next field of a response"},
@@ -248,13 +268,16 @@ func (rt *route) parameters() (all []object) {
 		case "{stream}":
 			text := object{"type": "string"}
 			all = append(all, object{"name": "stream", "in": "path", "required": true, "schema": text, "description": inPath})
-		case "{kind}", "{file}":
+		case "{kind}", "{file}", "{consumer}":
 			all = append(all, object{"name": part[1 : len(part)-1], "in": "path", "required": true, "schema": object{"type": "string"}})
 		case "{seq}":
 			seq := integer()
 			seq["minimum"] = 1
 			all = append(all, object{"name": "seq", "in": "path", "required": true, "schema": seq})
 		}
+	}
+	if slices.Contains(rt.params, "ack") {
+		all = append(all, object{"name": wire.KeyHeader, "in": "header", "schema": object{"type": "string"}})
 	}
 	for _, name := range rt.params {
 		p, ok := params[rt.method+" "+rt.pattern+" "+name]

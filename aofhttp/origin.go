@@ -36,7 +36,8 @@ func (h *Handler) crosses(c *call) (asked bool) {
 		return false
 	}
 	head.Set("Access-Control-Allow-Methods", "GET, HEAD, POST, PUT, DELETE")
-	head.Set("Access-Control-Allow-Headers", "Authorization, Cache-Control, Content-Encoding, Content-Type, Last-Event-ID")
+	head.Set("Access-Control-Allow-Headers",
+		"Authorization, Cache-Control, Content-Encoding, Content-Type, Idempotency-Key, Last-Event-ID")
 	head.Set("Access-Control-Max-Age", "600")
 	c.head(http.StatusNoContent, "")
 	return true

@@ -42,7 +42,7 @@ func notLeader(t aof.Turn) error {
 
 // needsTurn reports whether only a leader serves the route. A command looks at the turn itself.
 func (rt *route) needsTurn() bool {
-	return rt.method != http.MethodGet && !rt.talks
+	return rt.method != http.MethodGet && !rt.talks || rt.leads
 }
 
 // checkTurn refuses a request that would change the store of a machine which does not lead. A follower also refuses

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/state"
 	"github.com/aof2/aof/internal/wire"
 )
 
@@ -30,7 +31,7 @@ type Problem struct {
 	First  aof.Seq  `json:"first,omitempty"`  // the oldest record, or the first affected record
 	Last   aof.Seq  `json:"last,omitempty"`   // the last affected record
 	Next   aof.Seq  `json:"next,omitempty"`   // the seq that the next record gets
-	Stream string   `json:"stream,omitempty"` // that has the damaged records
+	Stream string   `json:"stream,omitempty"` // that has the damaged or trimmed records
 	Limit  int64    `json:"limit,omitempty"`  // that was exceeded
 	Pinned []string `json:"pinned,omitempty"` // streams to trim in order to free space
 
@@ -91,6 +92,22 @@ var kinds = []kind{
 	{"corrupt", 500, aof.ErrCorrupt, false, "Records are damaged", "The fields first and last give the damaged range; " +
 		"resume after it. Run aof verify to list all damage."},
 	{"version", 500, aof.ErrVersion, false, "The store was written by a newer version", "Use that version, or a later one."},
+	{
+		"key-reused", 422, aof.ErrKeyReused, false, "The idempotency key was used with other contents",
+		"Nothing was changed. Use a new key for a new request.",
+	},
+	{
+		"too-many", 429, aof.ErrTooMany, true, "The limit on idempotency keys or consumers is reached",
+		"Nothing was changed. Retry later, raise max_keys, or delete unused consumers.",
+	},
+	{
+		"replaced", 409, aof.ErrReplaced, false, "The session is not the active one of its consumer",
+		"Nothing was committed. Discard the fetched records, and fetch again.",
+	},
+	{
+		"unnumbered", 409, state.ErrUnnumbered, false, "The request's number cannot be stored",
+		"Nothing was changed. Send the request without the parameter request.",
+	},
 	{"busy", 503, context.DeadlineExceeded, true, "The server is overloaded", "Nothing was changed. Retry later."},
 	{"gone", 503, context.Canceled, true, "The client disconnected", "No action is needed."},
 
@@ -183,7 +200,7 @@ func (p *Problem) tell(err error) {
 	case errors.As(err, &mismatch):
 		p.Next = mismatch.Next
 	case errors.As(err, &trimmed):
-		p.First = trimmed.First
+		p.First, p.Stream = trimmed.First, trimmed.Stream
 	case errors.As(err, &corrupt):
 		p.First, p.Last = corrupt.First, corrupt.Last
 		p.Stream, p.File, p.Offset, p.Why = corrupt.Stream, corrupt.File, corrupt.Offset, corrupt.Problem

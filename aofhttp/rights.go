@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// Right is a permission. Metrics, Watch and Admin apply to the whole store, and the others to a stream.
+// Right is a permission. Metrics, Watch and Admin apply to the whole store, Consume to a consumer, and the others to a
+// stream.
 type Right uint8
 
 // The permissions.
@@ -24,9 +25,13 @@ const (
 	Metrics                  // read the metrics
 	Admin                    // run maintenance operations; includes Watch
 	Watch                    // see the store's status and events
+	Consume                  // create, run, reset and delete the consumer of that name
 )
 
-var rightNames = [...]string{List: "list", Read: "read", Append: "append", Create: "create", Trim: "trim", Delete: "delete", Metrics: "metrics", Admin: "admin", Watch: "watch"}
+var rightNames = [...]string{
+	List: "list", Read: "read", Append: "append", Create: "create", Trim: "trim", Delete: "delete",
+	Metrics: "metrics", Admin: "admin", Watch: "watch", Consume: "consume",
+}
 
 // ofStore reports whether the right is for the store and not for a stream.
 func (r Right) ofStore() bool { return r == Metrics || r == Admin || r == Watch }
@@ -167,7 +172,9 @@ func (t *Token) may(right Right, stream string) bool {
 
 // names reports whether the token has any right for a stream: then it also sees that there is one.
 func (t *Token) names(stream string) bool {
-	return slices.ContainsFunc(t.Allow, func(g Grant) bool { return !g.Right.ofStore() && g.Covers(g.Right, stream) })
+	return slices.ContainsFunc(t.Allow, func(g Grant) bool {
+		return !g.Right.ofStore() && g.Right != Consume && g.Covers(g.Right, stream)
+	})
 }
 
 // unknownCaller is the answer where Options.Allow lets nobody in.
@@ -182,6 +189,9 @@ func unknownCaller(err error) error {
 func forbidden(right Right, stream string) *Problem {
 	if stream == "" {
 		return problem("forbidden", "this requires the permission %q", right)
+	}
+	if right == Consume {
+		return problem("forbidden", "this requires the permission %q for consumer %q", right, stream)
 	}
 	return problem("forbidden", "this requires the permission %q for stream %q", right, stream)
 }

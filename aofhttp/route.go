@@ -21,6 +21,7 @@ type route struct {
 	open    bool     // anybody may ask
 	audited bool     // the log says who asked, as it does of each request that makes a stream
 	talks   bool     // the request goes on while it is answered
+	leads   bool     // only a leader serves it, although it changes nothing
 	params  []string // of the query
 	serve   func(*call) error
 
@@ -38,7 +39,31 @@ var routes = prepared([]route{
 	{method: http.MethodPost, pattern: "/v1/command", right: List, each: true, talks: true, serve: (*call).command},
 	{
 		method: http.MethodPost, pattern: "/v1/commits", right: Append, each: true,
-		params: []string{"ack", "wait"}, serve: serveCommit,
+		params: []string{"ack", "wait", wire.RequestParam}, serve: serveCommit,
+	},
+	{
+		method: http.MethodPost, pattern: "/v1/receipts", right: Append, each: true,
+		params: []string{"ack", "wait"}, serve: serveReceipt,
+	},
+	{method: http.MethodGet, pattern: "/v1/streams/{stream}/end", right: Read, leads: true, serve: serveEnd},
+	{method: http.MethodGet, pattern: "/v1/consumers", right: Consume, each: true, serve: listConsumers},
+	{method: http.MethodPut, pattern: "/v1/consumers/{consumer}", right: Consume, audited: true, serve: setConsumer},
+	{method: http.MethodDelete, pattern: "/v1/consumers/{consumer}", right: Consume, audited: true, serve: deleteConsumer},
+	{
+		method: http.MethodPost, pattern: "/v1/consumers/{consumer}/reset", right: Consume, audited: true,
+		serve: resetConsumer,
+	},
+	{
+		method: http.MethodPost, pattern: "/v1/consumers/{consumer}/fetch", right: Consume,
+		params: []string{"session", "timeout", "wait"}, serve: serveFetch,
+	},
+	{
+		method: http.MethodPost, pattern: "/v1/consumers/{consumer}/keep-alive", right: Consume,
+		params: []string{"session"}, serve: keepAlive,
+	},
+	{
+		method: http.MethodPost, pattern: "/v1/consumers/{consumer}/leave", right: Consume,
+		params: []string{"session"}, serve: leave,
 	},
 	{method: http.MethodGet, pattern: "/v1/streams", right: List, each: true, params: []string{"prefix", "after", "limit", "sort", "contains", "skip"}, serve: (*call).list},
 	{method: http.MethodGet, pattern: "/v1/records", right: Read, each: true, params: readAllParams, serve: (*call).readAll},
@@ -85,7 +110,7 @@ var routes = prepared([]route{
 // Route describes one endpoint of a Handler.
 type Route struct {
 	Method string
-	Path   string   // {stream}, {seq} and {kind} stand for any segment
+	Path   string   // a name in braces, such as {stream}, stands for any segment
 	Right  Right    // the required permission; 0 means none
 	Params []string // of the query
 }
@@ -149,7 +174,7 @@ func (rt *route) fits(parts []string) bool {
 func (c *call) names(parts []string) (err error) {
 	for i, p := range c.route.parts {
 		switch p {
-		case "{stream}":
+		case "{stream}", "{consumer}":
 			c.name, err = parseName(parts[i])
 		case "{kind}", "{file}":
 			c.name = parts[i]

@@ -74,7 +74,7 @@ func (h *Handler) now(awaited bool) wire.Now {
 	state.Kept = h.kept()
 	servers, _ := s.Sending().Servers() // a directory that cannot be listed shows in other findings
 	state.Sends = wire.OfSends(servers, "")
-	state.Senders = checkSenders(h)
+	state.Senders, state.Consumers = checkSenders(h), checkConsumers(h)
 	state.Next = s.Full()
 	short := errors.Is(state.Next, aof.ErrFull) || errors.Is(state.Writable, aof.ErrFull)
 	if state.IsTight() {
@@ -85,7 +85,7 @@ func (h *Handler) now(awaited bool) wire.Now {
 		DiskFree: free, DiskSize: size, DiskLacks: max(checkup.Lacks(state.Writable), checkup.Lacks(state.Next)), Short: short, Appends: stats.Appends, Records: stats.Records, Bytes: stats.Bytes, Syncs: stats.Syncs, Event: h.events.newest(),
 	}
 	now.SetPair(state.Pair)
-	now.Sends = state.Sends
+	now.Sends, now.Consumers = state.Sends, state.Consumers.All
 	since, verified := h.watch.state()
 	now.Killed = !recovery.Clean && !recovery.Fresh && (h.o.History == nil || !h.o.History.closed)
 	now.Killed = now.Killed && isOwnPast(s)
@@ -108,7 +108,7 @@ func frees(s *aof.Store) (most []checkup.Freed) {
 	packed, room := map[uint64]bool{}, map[string]float64{}
 	add := func(bytes, of int64, runs []aof.RunInfo) {
 		for _, r := range runs {
-			if r.Stream != "" {
+			if r.Stream != "" && !aof.IsReservedStream(r.Stream) {
 				room[r.Stream] += float64(bytes) * float64(r.Bytes) / float64(max(1, of))
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -30,7 +31,8 @@ type Options struct {
 }
 
 // New returns a collector of the store's metrics; o may be nil. The collector waits for the disk only to get the sizes
-// of selected streams, checks the bucket at most every two minutes, and remains usable after the store is closed.
+// of selected streams and the lag of consumers, checks the bucket at most every two minutes, and remains usable after
+// the store is closed.
 func New(store *aof.Store, o *Options) prometheus.Collector {
 	c := &collector{store: store}
 	if o != nil {
@@ -53,6 +55,8 @@ func (c *collector) Describe(descs chan<- *prometheus.Desc) {
 	for _, m := range distributions {
 		descs <- m.desc
 	}
+	descs <- consumerLag
+	descs <- consumerStalled
 	if len(c.selected) > 0 {
 		for _, d := range []*prometheus.Desc{streamNext, streamFirst, streamBytes, streamsNotShown} {
 			descs <- d
@@ -78,6 +82,28 @@ func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 	}
 	if len(c.selected) > 0 {
 		c.streams(metrics)
+	}
+	if c.store.Turn().Leads {
+		c.consumers(metrics)
+	}
+}
+
+var (
+	consumerLag = prometheus.NewDesc("aof_consumer_lag_seconds", "Age of the consumer's oldest unhandled record.",
+		[]string{"consumer"}, nil)
+	consumerStalled = prometheus.NewDesc("aof_consumer_stalled",
+		"1 if the consumer has stopped, or has made no progress for five minutes.", []string{"consumer"}, nil)
+)
+
+// consumers collects the metrics of the consumers. If their lag cannot be found in time, they are left out.
+func (c *collector) consumers(metrics chan<- prometheus.Metric) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	all, _ := c.store.Consumers(ctx) // the health check consumer-stalled reports an error
+	for i := range all {
+		info := &all[i]
+		metrics <- prometheus.MustNewConstMetric(consumerLag, prometheus.GaugeValue, info.Lag.Seconds(), info.Name)
+		metrics <- prometheus.MustNewConstMetric(consumerStalled, prometheus.GaugeValue, truth(info.Stalled), info.Name)
 	}
 }
 

@@ -35,6 +35,9 @@ func Encode(dst []byte, d Decision) []byte {
 	case Trimmed:
 		dst = binary.AppendUvarint(dst, uint64(d.Ordinal))
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(d.TimeMs))
+		if d.Place != 0 {
+			return appendUvarints(dst, d.First, d.Place)
+		}
 		return binary.AppendUvarint(dst, d.First)
 	case Sealed:
 		return appendSealed(dst, d)
@@ -262,28 +265,41 @@ func (r *reader) ordinal(before uint32, step uint64) uint32 {
 	return before + uint32(step)
 }
 
+func (r *reader) created(kind byte) Created {
+	d := Created{
+		Ordinal: uint32(r.upTo(math.MaxUint32)),
+		TimeMs:  int64(r.fixed64()),
+		Name:    string(r.bytes(MaxName)),
+		Options: cloneBytes(r.bytes(MaxOptions)),
+		Own:     kind == kindCreatedLimited,
+	}
+	if d.Own {
+		d.Limits = r.limits()
+	}
+	if d.kind() != kind {
+		r.fail("a name of another kind of stream")
+	}
+	return d
+}
+
+func (r *reader) trimmed(kind byte) Trimmed {
+	d := Trimmed{Ordinal: uint32(r.upTo(math.MaxUint32)), TimeMs: int64(r.fixed64()), First: r.uvarint()}
+	if kind == kindTrimmedAt {
+		if d.Place = r.uvarint(); d.Place == 0 {
+			r.fail("place 0")
+		}
+	}
+	return d
+}
+
 func (r *reader) decision(kind byte) Decision {
 	switch kind {
-	case kindCreated, kindCreatedLimited:
-		d := Created{
-			Ordinal: uint32(r.upTo(math.MaxUint32)),
-			TimeMs:  int64(r.fixed64()),
-			Name:    string(r.bytes(MaxName)),
-			Options: cloneBytes(r.bytes(MaxOptions)),
-			Own:     kind == kindCreatedLimited,
-		}
-		if d.Own {
-			d.Limits = r.limits()
-		}
-		return d
+	case kindCreated, kindCreatedLimited, kindCreatedState:
+		return r.created(kind)
 	case kindDeleted:
 		return Deleted{Ordinal: uint32(r.upTo(math.MaxUint32)), TimeMs: int64(r.fixed64())}
-	case kindTrimmed:
-		return Trimmed{
-			Ordinal: uint32(r.upTo(math.MaxUint32)),
-			TimeMs:  int64(r.fixed64()),
-			First:   r.uvarint(),
-		}
+	case kindTrimmed, kindTrimmedAt:
+		return r.trimmed(kind)
 	case kindSealed:
 		return r.sealed()
 	case kindRecycled:

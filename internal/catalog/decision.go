@@ -42,6 +42,7 @@ type Trimmed struct {
 	Ordinal uint32
 	First   uint64
 	TimeMs  int64
+	Place   uint64 // no trimmed record has a later place; 0 if consumers need not notice the trim
 }
 
 // Sealed says that a hot file is complete and immutable, and which records it holds.
@@ -198,16 +199,25 @@ type GivenUp struct {
 	Records []Range // sorted; none touches another
 }
 
-// kind differs for a stream with its own limits, so that older versions cannot overlook them.
+// kind differs for a stream with its own limits and for a state stream, so that older versions cannot overlook them.
 func (d Created) kind() byte {
-	if d.Own {
+	switch {
+	case IsState(d.Name):
+		return kindCreatedState
+	case d.Own:
 		return kindCreatedLimited
 	}
 	return kindCreated
 }
 
+func (d Trimmed) kind() byte {
+	if d.Place != 0 {
+		return kindTrimmedAt
+	}
+	return kindTrimmed
+}
+
 func (Deleted) kind() byte  { return kindDeleted }
-func (Trimmed) kind() byte  { return kindTrimmed }
 func (Sealed) kind() byte   { return kindSealed }
 func (Recycled) kind() byte { return kindRecycled }
 func (Packed) kind() byte   { return kindPacked }

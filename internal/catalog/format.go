@@ -48,6 +48,10 @@ import "encoding/binary"
 //	          pack: its id less that of the one before uvarint; less 0, of the first one
 //	limited   ordinal uvarint | own u8 | limits, less with own 0
 //	given up  ranges, as the records that a pack lacks
+//	created state
+//	          the body of created, with the name of a state stream (reserved.go)
+//	trimmed at
+//	          the body of trimmed | place uvarint, never 0
 //	created with limits
 //	          the body of created | limits
 //	          limits: max age ms uvarint | max bytes uvarint | max records uvarint
@@ -74,7 +78,7 @@ import "encoding/binary"
 //	 0 [8] magic       "AOF2CAT\x00"
 //	 8 u16 version     2
 //	10 u16 reserved    0
-//	12 u32 required    features without which the file cannot be understood; none yet
+//	12 u32 required    features without which the file cannot be understood: 1, state streams and flag 8
 //	16 u32 optional    features that may be ignored; none yet
 //	20 u32 body offset 72
 //	24 [16] store      the id of the store
@@ -97,6 +101,7 @@ import "encoding/binary"
 //	          | extras, as of a packed decision; those of an even type that is not known are not kept
 //	stream    step uvarint | flags u8 | created ms i64 | name bytes | options bytes
 //	          | first uvarint | sealed next uvarint | state bytes, with flag 2 only | limits, with flag 4 only
+//	          | place uvarint and decision uvarint, with flag 8 only
 //	file      the body of a sealed decision | the pack it was cut into uvarint, 0 for none
 //	pack      the body of a packed decision | stage u8 | claim uvarint, less in stage 0
 //	          | since ms uvarint, with bit 0x40 of the stage only
@@ -108,8 +113,9 @@ import "encoding/binary"
 //
 // Streams are sorted by ordinal, files by the order in which they were sealed, packs and retired objects by pack id.
 // Flag 1 marks a deleted stream. Flag 2 marks a carried digest state, which is the state at sealed next - 1. Flag 4
-// marks a stream with its own limits. A stream's runs and segments, and which are live, follow from the files and
-// packs. Each file names the pack that it was cut into, because a pack outlives its file.
+// marks a stream with its own limits, and flag 8 one that has had a "trimmed at" decision, the last of which follows.
+// A stream's runs and segments, and which are live, follow from the files and packs. Each file names the pack that it
+// was cut into, because a pack outlives its file.
 //
 // A pack of stage 0 has no object. In stage 1 it is being uploaded, in stage 2 uploaded, in stage 3 evicted, in stage 4
 // hydrated. The claim is that of its object, and is never above that of the last term. Terms are sorted by claim, and
@@ -155,7 +161,9 @@ const (
 	kindMerging        = 18
 	kindBegan          = 19
 	kindGivenUp        = 20
-	lastKind           = kindGivenUp
+	kindCreatedState   = 21
+	kindTrimmedAt      = 22
+	lastKind           = kindTrimmedAt
 
 	decisionVersion = 1
 	extraLives      = 5
@@ -182,6 +190,9 @@ const (
 	flagDeleted = 1
 	flagCarried = 2
 	flagLimited = 4
+	flagMarked  = 8
+
+	featureState = 1
 
 	stageEvicted   = 3
 	stageHydrated  = 4

@@ -99,7 +99,7 @@ func (l *Log) apply(seq uint64, d Decision, recalled []*stream) (forgotten []*st
 		l.pruneGivenUp()
 		l.changed = seq
 	case Trimmed:
-		l.applyTrimmed(d)
+		l.applyTrimmed(seq, d)
 		l.pruneGivenUp()
 		l.changed = seq
 	case Limited:
@@ -143,9 +143,14 @@ func (l *Log) applyDeleted(d Deleted) (forgotten []*stream) {
 	return l.forgetIfGone(s, nil)
 }
 
-func (l *Log) applyTrimmed(d Trimmed) {
-	l.dies(d.TimeMs)
+func (l *Log) applyTrimmed(seq uint64, d Trimmed) {
 	s := l.streams.edit(d.Ordinal)
+	if !IsState(s.name) {
+		l.dies(d.TimeMs)
+	}
+	if d.Place != 0 {
+		l.mark(d.Ordinal, trimMark{d.Place, seq})
+	}
 	l.bury(s, d.First)
 	s.first = d.First
 }
@@ -154,7 +159,7 @@ func (l *Log) applyTrimmed(d Trimmed) {
 func (l *Log) bury(s *stream, first uint64) {
 	dead := sort.Search(len(s.segments), func(i int) bool { return s.segments[i].Last >= s.first })
 	for _, g := range s.segments[dead:] {
-		if g.First < first {
+		if g.First < first && !IsState(s.name) {
 			l.noteLeftovers(g.Pack)
 		}
 		if begin := max(g.First, s.first); begin < first {

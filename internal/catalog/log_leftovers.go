@@ -6,7 +6,8 @@ import (
 )
 
 // Leftovers are the deleted or trimmed records in a pack, which may have live records too. They stay until the pack is
-// rewritten without them, or dropped.
+// rewritten without them, or dropped. Records of state streams do not count: they hold nothing that must be erased, and
+// would have every pack rewritten.
 type Leftovers struct {
 	Pack  uint64
 	Since int64 // when the first of them was deleted or trimmed, in milliseconds; at least 1
@@ -90,7 +91,7 @@ func (l *Log) noteLeftoversOfNew(id uint64, segments []Segment) {
 // hasLeftovers reports whether some of a segment cannot be read any more.
 func (l *Log) hasLeftovers(g Segment) bool {
 	s, ok := l.byOrdinal.get(g.Ordinal)
-	return !ok || !s.live(g.First)
+	return !ok || !s.live(g.First) && !IsState(s.name)
 }
 
 // findLeftovers builds the list from the packs' entries.

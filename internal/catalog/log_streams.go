@@ -18,6 +18,8 @@ type streams struct {
 	names       table[string, uint32]    // ordinals of the live streams
 	sorted      *atomic.Pointer[[]Named] // names, sorted on demand; replaced whenever names changes
 	limits      table[uint32, Limits]    // of the live streams that have their own
+	marks       table[uint32, trimMark]  // of the live streams
+	lastMarked  uint64                   // no mark has a later place
 	words       int                      // bytes of the names and options of all in byOrdinal
 }
 
@@ -42,6 +44,7 @@ func newStreams() streams {
 		names:       table[string, uint32]{place: placeName},
 		sorted:      new(atomic.Pointer[[]Named]),
 		limits:      table[uint32, Limits]{place: placeOrdinal},
+		marks:       table[uint32, trimMark]{place: placeOrdinal},
 	}
 }
 
@@ -138,7 +141,7 @@ func (s *streams) liveNames(names []string, most int, ordinal uint32, last uint6
 	if len(names) == most { // there may be very many more runs
 		return names
 	}
-	if st, ok := s.byOrdinal.get(ordinal); ok && st.live(last) {
+	if st, ok := s.byOrdinal.get(ordinal); ok && st.live(last) && !IsState(st.name) {
 		return append(names, st.name)
 	}
 	return names
@@ -173,7 +176,7 @@ func CheckName(name string) (why string) {
 }
 
 func (s *streams) checkCreated(d Created) (why string) {
-	if why := CheckName(d.Name); why != "" {
+	if why := CheckName(d.Name); why != "" && (!IsState(d.Name) || d.Own) {
 		return why
 	}
 	if other, ok := s.names.get(d.Name); ok {
@@ -260,6 +263,9 @@ func (s *streams) end(st *stream) {
 	s.sorted = new(atomic.Pointer[[]Named])
 	if _, own := s.limits.get(st.ordinal); own {
 		s.limits.remove(s.owner, st.ordinal)
+	}
+	if _, marked := s.marks.get(st.ordinal); marked {
+		s.marks.remove(s.owner, st.ordinal)
 	}
 	st.deleted = true
 }

@@ -113,6 +113,9 @@ func (c *Catalog) restoreStream(s *stream, from *Catalog, former []PackRun) {
 		if limits, ok := from.Limits(own.ordinal); ok {
 			c.limits.set(c.Log.streams.owner, own.ordinal, limits)
 		}
+		if m, ok := from.marks.get(own.ordinal); ok {
+			c.mark(own.ordinal, m)
+		}
 	}
 }
 

@@ -26,6 +26,9 @@ func EncodeSnapshot(dst []byte, c *Catalog, p Position, store [16]byte) []byte {
 	copy(head, snapshotMagic)
 	le := binary.LittleEndian
 	le.PutUint16(head[versionAt:], snapshotVersion)
+	if c.hasState() {
+		le.PutUint32(head[requiredAt:], featureState)
+	}
 	le.PutUint32(head[offsetAt:], bodyAt)
 	copy(head[storeAt:], store[:])
 	le.PutUint64(head[seqAt:], c.lastSeq)
@@ -97,6 +100,10 @@ func (c *Catalog) appendStream(dst []byte, s *stream) []byte {
 	if own {
 		flags |= flagLimited
 	}
+	m, marked := c.marks.get(s.ordinal)
+	if marked {
+		flags |= flagMarked
+	}
 	dst = append(dst, flags)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(s.createdMs))
 	dst = appendBytes(dst, s.name)
@@ -108,6 +115,9 @@ func (c *Catalog) appendStream(dst []byte, s *stream) []byte {
 	}
 	if own {
 		dst = appendLimits(dst, limits)
+	}
+	if marked {
+		dst = appendUvarints(dst, m.place, m.seq)
 	}
 	return dst
 }
@@ -174,6 +184,7 @@ func appendRetired(dst []byte, retired []Object) []byte {
 // before. The cost does not depend on the size of the catalog.
 func (c *Catalog) SnapshotBound() int {
 	streams := c.Log.words + c.Disk.words + (c.byOrdinal.size+c.forgotten.size)*maxStream + c.limits.size*maxLimits
+	streams += c.marks.size * 2 * binary.MaxVarintLen64
 	files := len(c.order)*maxFile + c.runs*maxRun
 	packs := c.packBytes + len(c.packOrder)*maxStage + c.mergedBytes + len(c.leftovers.list)*binary.MaxVarintLen64
 	lists := len(c.retired)*maxRetired + len(c.terms)*maxTerm + len(c.givenUp)*maxRange + len(c.began)*maxLife
@@ -196,6 +207,8 @@ func DecodeSnapshot(b []byte) (*Catalog, Position, [16]byte, error) {
 	r.body()
 	if len(r.rest) > 0 {
 		r.fail("bytes behind the end")
+	} else if c.hasState() != (binary.LittleEndian.Uint32(b[requiredAt:]) == featureState) {
+		r.fail("features that do not match the contents")
 	}
 	if r.err != nil {
 		return nil, Position{}, [16]byte{}, fmt.Errorf("catalog snapshot: %w", r.err)
@@ -228,7 +241,7 @@ func checkEnvelope(b []byte) error {
 	if v := le.Uint16(b[versionAt:]); v == 0 || v > snapshotVersion {
 		return fmt.Errorf("version %d: %w", v, ErrVersion)
 	}
-	if bits := le.Uint32(b[requiredAt:]); bits != 0 {
+	if bits := le.Uint32(b[requiredAt:]) &^ featureState; bits != 0 {
 		return fmt.Errorf("features %#x: %w", bits, ErrVersion)
 	}
 	if le.Uint16(b[reservedAt:]) != 0 || le.Uint32(b[offsetAt:]) != bodyAt ||

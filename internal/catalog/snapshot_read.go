@@ -102,6 +102,9 @@ func (r *loader) stream(before uint32, s *stream, h *held) uint32 {
 	if flags&flagLimited != 0 {
 		limits = r.limits()
 	}
+	if flags&flagMarked != 0 {
+		c.mark(s.ordinal, trimMark{r.uvarint(), r.upTo(c.lastSeq)})
+	}
 	if r.err != nil {
 		return 0
 	}
@@ -134,11 +137,11 @@ func (r *loader) stream(before uint32, s *stream, h *held) uint32 {
 // impossible says why s and h, just read, cannot be the entries of a stream.
 func (c *Catalog) impossible(s *stream, h *held, flags byte) (why string) {
 	switch {
-	case flags&^(flagDeleted|flagCarried|flagLimited) != 0, flags&flagDeleted != 0 && flags != flagDeleted:
+	case flags&^(flagDeleted|flagCarried|flagLimited|flagMarked) != 0, flags&flagDeleted != 0 && flags != flagDeleted:
 		return "unknown flags"
 	case s.ordinal >= c.nextOrdinal:
 		return "a stream that was never created"
-	case CheckName(s.name) != "":
+	case CheckName(s.name) != "" && (!IsState(s.name) || s.deleted):
 		return "an impossible name"
 	case s.first == 0 || h.next == 0:
 		return "seq 0"

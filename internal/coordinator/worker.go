@@ -61,6 +61,10 @@ func (c *Coordinator) next(w *worker, seen uint64) Action {
 	s := c.state(w.does, seen)
 	if w.name == byKeeper {
 		r := relief(s, w.does)
+		if r == admit.Nobody && s.Full && c.retention.GiveWay() {
+			r = admit.Others
+			c.cfg.Journal.FilesMayBeFree() // wakes the retainer
+		}
 		local := s
 		local.Moving, local.Confirming = false, false
 		c.stalled.Store(s.PacksFull && r != admit.Nobody && !MayFreeRoom(local, everything))

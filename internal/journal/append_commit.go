@@ -2,6 +2,7 @@ package journal
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/aof2/aof/internal/segment"
 )
@@ -43,6 +44,10 @@ type Commit struct {
 	// seq that the lane's next record gets. Check may be nil.
 	Check func(next func(*Lane) uint64) error
 
+	// Stamped runs under the journal's mutex once the commit is certain to be accepted, and TimeMs, Place and the First
+	// of each part are set. It may change the bytes of records, but not their lengths. It may be nil.
+	Stamped func()
+
 	TimeMs int64  // TryCommit sets the time of the records
 	Place  uint64 // and the place of the first
 }
@@ -52,6 +57,7 @@ type Part struct {
 	Lane *Lane
 	Batch
 	First uint64 // TryCommit sets the seq of the first record
+	State bool   // the records are the store's own, and do not count in Stats
 }
 
 // CommitOf returns a commit of a copy of the batch. A commit lives on the heap. Without the copy, the compiler would
@@ -99,6 +105,7 @@ func (j *Journal) TryCommit(c *Commit, w *Waiter) (decided, appended Ticket, err
 	now, back := j.stampLocked(now)
 	j.mu.back = max(j.mu.back, back)
 	c.TimeMs, c.Place = now, j.mu.place
+	c.stampLocked()
 	decided, kick := j.decidedLocked(c.Decisions, now, c.Joined)
 	for i := range c.Parts {
 		p := &c.Parts[i]
@@ -117,7 +124,9 @@ func (j *Journal) TryCommit(c *Commit, w *Waiter) (decided, appended Ticket, err
 		}
 		var first bool
 		appended, first = j.acceptedLocked(r, l, size, len(p.Records), false)
-		p.First, kick = appended.First, kick || first
+		if p.First, kick = appended.First, kick || first; p.State {
+			j.mu.stats.Appends, j.mu.stats.Records = j.mu.stats.Appends-1, j.mu.stats.Records-uint64(len(p.Records))
+		}
 		r.spans[len(r.spans)-1].fixed, r.joined = true, r.joined || c.Joined
 		if early != nil {
 			early.Accepted().Advance(l.next - 1)
@@ -127,6 +136,21 @@ func (j *Journal) TryCommit(c *Commit, w *Waiter) (decided, appended Ticket, err
 		j.kick <- struct{}{}
 	}
 	return decided, appended, nil
+}
+
+// stampLocked calls Stamped. A lane may have several parts, so its next seq is advanced and then put back.
+func (c *Commit) stampLocked() {
+	if c.Stamped == nil {
+		return
+	}
+	for i := range c.Parts {
+		p := &c.Parts[i]
+		p.First, p.Lane.next = p.Lane.next, p.Lane.next+uint64(len(p.Records))
+	}
+	for i := range slices.Backward(c.Parts) {
+		c.Parts[i].Lane.next = c.Parts[i].First
+	}
+	c.Stamped()
 }
 
 // checkLocked returns why the streams of the commit do not stand as it needs them to, or nil.

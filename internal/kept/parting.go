@@ -25,6 +25,9 @@ func Part(ours, theirs *catalog.Catalog, reach uint64) *Parting {
 	p := &Parting{ours: ours, theirs: theirs, packed: theirs.LastPacked(), streams: map[uint32]*Stream{}}
 	p.place, p.missing = p.partsAt(reach), theirs.Unsaved()
 	for s := range ours.Unsorted() {
+		if catalog.IsState(s.Name) { // the other history has its own state
+			continue
+		}
 		t, known := theirs.ByOrdinal(s.Ordinal)
 		same := known && sameStream(&s, &t)
 		p.streams[s.Ordinal] = &Stream{Name: s.Name, Metadata: s.Options, ID: s.Ordinal, Same: same}

@@ -26,6 +26,7 @@ type moment struct {
 	file   uint64 // hot files before this one take no more records
 	open   uint64 // the plan has counted no record of a later hot file than this one
 	back   int64  // how far the clock went back between two appends, at most
+	full   bool   // the holds of consumers give way
 	wall   int64
 	at     time.Time
 	asked  time.Time // when the first try of this look began
@@ -75,7 +76,12 @@ func (r *Retainer) guard(confirmed bool, asked time.Time) (Guard, moment) {
 		}
 	}
 	g.Since = func(ordinal uint32) int64 { return r.since(ordinal, now, confirmed) }
+	now.full = r.known.givesWay
 	r.known.Unlock()
+	if r.Consumers != nil {
+		now.full = now.full || r.Manual && r.Journal.Room.Full() != nil
+		g.Held = r.Consumers.Holds(now.full)
+	}
 	return g, now
 }
 

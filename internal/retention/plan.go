@@ -101,6 +101,8 @@ type Guard struct {
 	// Safe gives the last record of a stream that no server is waiting for, and the server that waits for the next one.
 	// It is nil where nothing is sent.
 	Safe func(*catalog.StreamState) (seq uint64, server string)
+	// Held reports whether a consumer holds any of a stream's records up to last. It may be nil.
+	Held func(ordinal uint32, last uint64) bool
 }
 
 // fileOf is the newest hot file that has any of a piece.
@@ -146,6 +148,7 @@ type Plan struct {
 	HeldAge  int64    // the limit in time of that, in milliseconds
 	Waits    bool     // more is beyond limits, and goes when the bucket has what takes its place
 	Servers  []string // more is beyond limits, and goes when these servers have it
+	Unread   bool     // more is beyond limits, and goes when consumers have handled it
 	Roll     bool     // the open file holds a record that is due: it goes when its file is sealed
 	Next     int64    // when more becomes due by its age if nothing else happens, math.MaxInt64 for never
 	Shortest int64    // the shortest limit in time of a stream that holds anything, math.MaxInt64 for none

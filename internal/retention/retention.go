@@ -21,6 +21,8 @@ type Config struct {
 	Share  float64          // see Guard
 	Manual bool             // only Expire trims
 	Now    func() time.Time // the clock that records are stamped with
+
+	Consumers Consumers // nil for none
 }
 
 // Store is what a retainer works on.
@@ -73,13 +75,15 @@ type known struct {
 	earlier Earlier // what lives before have noted, and what is in doubt
 	newer   newer
 	counting
-	noted   bool     // that this life began
-	backup  bool     // see Retainer.Unconfirmed
-	debt    debt     // to the bucket
-	held    Plan     // the last look at which something was put off; only while it is
-	servers []string // Plan.Servers of the last look
-	expired Amount
-	woken   bool // the journal was made ready for decisions, because of something that is due
+	noted    bool     // that this life began
+	backup   bool     // see Retainer.Unconfirmed
+	debt     debt     // to the bucket
+	held     Plan     // the last look at which something was put off; only while it is
+	servers  []string // Plan.Servers of the last look
+	unread   bool     // Plan.Unread of the last look
+	givesWay bool     // the next look ignores the holds of consumers
+	expired  Amount
+	woken    bool // the journal was made ready for decisions, because of something that is due
 }
 
 // trust is a reading of the clock that nothing speaks against, and when it was taken by
@@ -148,7 +152,7 @@ func (r *Retainer) Due(cat *catalog.Catalog, active bool) bool {
 	if r.Manual || !r.Limited(cat) || known.woken && !active {
 		return false
 	}
-	return cat.Grown() > known.looked || known.debt.waits && (cat.Shaped() != known.debt.shaped || r.outweighs(&known.debt)) || known.isOver(r.NowMs(), time.Now())
+	return known.givesWay || cat.Grown() > known.looked || known.debt.waits && (cat.Shaped() != known.debt.shaped || r.outweighs(&known.debt)) || known.isOver(r.NowMs(), time.Now())
 }
 
 // isOver reports whether the time has come for the next look: by the clock, or because as much time has gone by as there was to wait by the clock
@@ -190,7 +194,10 @@ func (r *Retainer) SleepUntil(next int64) time.Duration {
 	return max(shortest, time.Duration(left)*time.Millisecond)
 }
 
-var errNotDue = errors.New("retain: not due any more")
+var (
+	errNotDue = errors.New("retain: not due any more")
+	errUnread = fmt.Errorf("%w: a consumer holds the records", errNotDue)
+)
 
 // Run looks at what streams hold and trims those that hold too much.
 func (r *Retainer) Run() error {
@@ -272,7 +279,10 @@ func (r *Retainer) expire(plan *Plan, now moment, decide Deciding, settled func(
 			done.Expiries = append(done.Expiries, x)
 			continue
 		}
-		t, decideErr := r.decideExpiry(x, now.wall, decide)
+		t, decideErr := r.decideExpiry(x, now, decide)
+		if errors.Is(decideErr, errUnread) {
+			plan.Unread, plan.Next = true, min(plan.Next, DueAt(now.wall, sentLook.Milliseconds()))
+		}
 		if errors.Is(decideErr, errNotDue) {
 			continue
 		}
@@ -296,17 +306,25 @@ func (r *Retainer) expire(plan *Plan, now moment, decide Deciding, settled func(
 	return done, err
 }
 
-func (r *Retainer) decideExpiry(x Expiry, nowMs int64, decide Deciding) (journal.Ticket, error) {
+func (r *Retainer) decideExpiry(x Expiry, now moment, decide Deciding) (journal.Ticket, error) {
 	lane := r.Journal.Lane(x.Ordinal)
 	if lane == nil {
 		return journal.Ticket{}, errNotDue
+	}
+	trimming := func(*catalog.Catalog) (place uint64, held bool) { return 0, false }
+	if r.Consumers != nil {
+		trimming = r.Consumers.Trimming(x.Ordinal, x.First-1, now.full)
 	}
 	return decide(func(cat *catalog.Catalog) (catalog.Decision, error) {
 		s, ok := cat.ByOrdinal(x.Ordinal)
 		if !ok || s.Deleted || s.First >= x.First || LimitsOf(cat, x.Ordinal, r.Limits) != x.Limits {
 			return nil, errNotDue
 		}
-		return catalog.Trimmed{Ordinal: x.Ordinal, First: x.First, TimeMs: nowMs}, nil
+		place, held := trimming(cat)
+		if held {
+			return nil, errUnread
+		}
+		return catalog.Trimmed{Ordinal: x.Ordinal, First: x.First, TimeMs: now.wall, Place: place}, nil
 	}, ledger.Hooks{Durable: func() { r.expired(lane, x) }})
 }
 
@@ -323,7 +341,7 @@ func (r *Retainer) looked(plan *Plan, now moment, done bool) {
 	known := &r.known
 	known.Lock()
 	begins := plan.Held && !known.held.Held
-	known.servers = plan.Servers
+	known.servers, known.unread, known.givesWay = plan.Servers, plan.Unread && !now.full, known.givesWay && !now.full
 	if known.held = (Plan{}); plan.Held {
 		known.held = *plan
 		known.held.Expiries = nil

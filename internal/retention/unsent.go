@@ -62,6 +62,9 @@ func (p *Planner) sent(h *Holding, due int) int {
 			p.plan.Servers = append(p.plan.Servers, h.Server)
 		}
 	}
+	if free := p.consumed(h, min(due, sent)); free < min(due, sent) {
+		return free
+	}
 	return sent
 }
 

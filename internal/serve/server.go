@@ -47,20 +47,21 @@ const openWait = 90 * time.Second
 
 // Options say where and for whom a store is served.
 type Options struct {
-	Dir         string // of the store
-	Listen      string // host:port, or "" for the socket alone
-	Cert, Key   string // files in PEM; none is plain HTTP
-	Tokens      string // the file of the tokens
-	Guests      bool   // everybody on this machine may list, read, append and create
-	RemoteAdmin bool   // the rights trim, delete and admin count on the address too, and not only on the socket
-	Origins     []string
-	MetricsOf   []string                   // streams with metrics of their own: see aofprom.Options
-	MaxLive     int                        // requests that may wait for records: see aofhttp.Options
-	Fits        func(address string) error // refuses an address that must not be served like this: Listen, or that of systemd's socket
-	Drain       time.Duration              // for how long everything is served once the server is told to end
-	ListenWait  time.Duration              // for how long to wait for an address that is in use, or not there yet
-	Waiting     func(why error)            // is called when that begins
-	Logger      *slog.Logger
+	Dir              string // of the store
+	Listen           string // host:port, or "" for the socket alone
+	Cert, Key        string // files in PEM; none is plain HTTP
+	Tokens           string // the file of the tokens
+	Guests           bool   // everybody on this machine may list, read, append and create
+	RemoteAdmin      bool   // the rights trim, delete and admin count on the address too, and not only on the socket
+	Origins          []string
+	MetricsOf        []string                   // streams with metrics of their own: see aofprom.Options
+	MaxLive          int                        // requests that may wait for records: see aofhttp.Options
+	NoRequestNumbers bool                       // see aofhttp.Options
+	Fits             func(address string) error // refuses an address that must not be served like this: Listen, or that of systemd's socket
+	Drain            time.Duration              // for how long everything is served once the server is told to end
+	ListenWait       time.Duration              // for how long to wait for an address that is in use, or not there yet
+	Waiting          func(why error)            // is called when that begins
+	Logger           *slog.Logger
 	// Command returns what runs command lines on the store: see aofhttp.Options.
 	Command func(*aof.Store) func(context.Context, *aofhttp.Command) (code int)
 }
@@ -206,7 +207,7 @@ func (s *Server) begin(ctx context.Context, store *aof.Store, ready func() error
 	o := aofhttp.Options{
 		Metrics: promhttp.HandlerFor(numbers, promhttp.HandlerOpts{}), History: sh.history,
 		Allow: s.allow, Logger: s.o.Logger, Origins: s.o.Origins, MaxLive: s.o.MaxLive,
-		Command: s.o.Command(store),
+		Command: s.o.Command(store), NoRequestNumbers: s.o.NoRequestNumbers,
 	}
 	if s.cert != nil {
 		o.Certificate = func() (*x509.Certificate, error) { return s.cert.files.Get().Leaf, s.shakes.refused() }

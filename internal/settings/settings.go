@@ -26,6 +26,7 @@ type Server struct {
 	PlainHTTP, Guests, RemoteAdmin    bool
 	Drain, LockWait, UploadEvery      time.Duration
 	MaxFollowers                      int64
+	NoRequestNumbers                  bool
 
 	Lease         time.Duration
 	Name, Address string

@@ -89,6 +89,16 @@ var All = []*Setting{
 		value: untilOf(func(o *Values) *time.Duration { return &o.DeletedAge }),
 	},
 	{
+		Key: "key_age", field: "KeyAge",
+		Help:  "how long idempotency keys are remembered (default 1h)",
+		value: ageOf(func(o *Values) *time.Duration { return &o.KeyAge }),
+	},
+	{
+		Key: "max_keys", field: "MaxKeys",
+		Help:  "maximum number of idempotency keys that are remembered at once (default 1000000)",
+		value: countOf(func(o *Values) *int64 { return &o.MaxKeys }),
+	},
+	{
 		Key: "hot_only", field: "HotOnly",
 		Help:  "do not compress journal files into packs",
 		value: switchOf(func(o *Values) *bool { return &o.HotOnly }),
@@ -177,6 +187,11 @@ var All = []*Setting{
 		Key: "max_followers", OfServer: true,
 		Help:  "maximum number of live readers, counted per request (default 5000)",
 		value: countOf(func(o *Values) *int64 { return &o.Server.MaxFollowers }),
+	},
+	{
+		Key: "no_request_numbers", OfServer: true,
+		Help:  "do not store the numbers with which clients retry safely; earlier versions can then still open the store",
+		value: switchOf(func(o *Values) *bool { return &o.Server.NoRequestNumbers }),
 	},
 	{
 		Key: "upload_every", OfServer: true,

@@ -10,9 +10,9 @@ type snapshot struct {
 	first, last uint64
 }
 
-// Snapshot writes the table again if the stream exceeds three times its size by slack records. Other calls proceed
-// between its parts. For each part, limit bounds the waiting, and write is called within With to pass the records to
-// Write. After a failure, a later call begins again.
+// Snapshot writes the table again if the stream exceeds three times its size by slack records, or at once if
+// slack is negative. Other calls proceed between its parts. For each part, limit bounds the waiting, and write is called
+// within With to pass the records to Write. After a failure, a later call begins again.
 func (t *Table[R]) Snapshot(
 	ctx context.Context, slack int,
 	limit func(context.Context) (context.Context, context.CancelFunc), write func(context.Context, []R) error,
@@ -21,11 +21,11 @@ func (t *Table[R]) Snapshot(
 	var began *Position
 	err := t.With(ctx, func() error {
 		w, pos := &t.snapshot, t.pos
-		if w.busy || w.last != 0 || pos.At.Seq < w.next {
+		if w.busy || w.last != 0 || pos.At.Seq < w.next && slack >= 0 {
 			return nil
 		}
 		s, err := t.cfg.Open(ctx)
-		if w.next = s.First + uint64(slack+3*t.cfg.Size()); err == nil && pos.At.Seq >= w.next {
+		if w.next = s.First + uint64(max(slack, 0)+3*t.cfg.Size()); err == nil && (pos.At.Seq >= w.next || slack < 0) {
 			w.busy, parts, began = true, t.cfg.Parts(), new(pos)
 		}
 		return nil
@@ -43,10 +43,13 @@ func (t *Table[R]) Snapshot(
 	if t.pos.Instance != began.Instance {
 		return
 	}
-	if t.snapshot = (snapshot{next: t.pos.At.Seq + uint64(slack)}); err == nil {
+	if t.snapshot = (snapshot{next: t.pos.At.Seq + uint64(max(slack, 0))}); err == nil {
 		t.snapshot = snapshot{first: began.At.Seq + 1, last: t.pos.At.Seq}
 	}
 }
+
+// SnapshotEnd returns the last record of the snapshot that waits for NoteSafe, or 0. It may only be called within With.
+func (t *Table[R]) SnapshotEnd() uint64 { return t.snapshot.last }
 
 // NoteSafe notes that a record of an instance is in the bucket, or durable in a store without one. Once a whole
 // snapshot is safe, it calls trim, without the lock, for the records before it. A bucket can know of a trim before it

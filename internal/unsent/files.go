@@ -13,8 +13,8 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strings"
 
+	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/fsys"
 	"github.com/aof2/aof/internal/notes"
 )
@@ -30,12 +30,7 @@ type Order struct {
 }
 
 // Selects reports whether the order is for a stream.
-func (o *Order) Selects(name string) bool {
-	return o.Names == nil || slices.ContainsFunc(o.Names, func(n string) bool {
-		begin, many := strings.CutSuffix(n, "*")
-		return n == name || many && strings.HasPrefix(name, begin)
-	})
-}
+func (o *Order) Selects(name string) bool { return catalog.Selects(o.Names, name) }
 
 // Same reports whether both orders are for the same server and the same streams.
 func (o *Order) Same(other *Order) bool {
@@ -61,6 +56,9 @@ type Note struct {
 	Stopped   string            `json:"stopped,omitempty"`    // why the server does not take some streams
 	StoppedMs int64             `json:"stopped_at,omitempty"` // since when there is such a stream
 	Streams   map[uint32]Stream `json:"streams,omitempty"`    // by ordinal
+
+	// EndedSince is the SinceMs of an order that was stopped in the directory of a pair. See Files.Reconcile.
+	EndedSince int64 `json:"ended_since,omitempty"`
 }
 
 // Stream is how far a server has the records of one stream.
@@ -172,14 +170,21 @@ func (f Files) Change(server string, change func(*Note)) error {
 // Stop removes the order and the note of a server, durably.
 func (f Files) Stop(server string) error {
 	key := keyOf(server)
+	order, found := notes.Read[Order](f.FS, fsys.SendPrefix+key)
+	paired := found && notes.PairMachine(f.FS) != ""
+	if paired {
+		if err := f.Change(server, func(n *Note) { *n = Note{EndedSince: order.SinceMs} }); err != nil {
+			return err
+		}
+	}
 	err := f.FS.Remove(fsys.SendPrefix + key)
 	if errors.Is(err, fs.ErrNotExist) {
 		return ErrStopped
 	}
-	if err != nil {
-		return err
+	if err == nil && !paired {
+		err = f.remove(fsys.SentPrefix + key)
 	}
-	return errors.Join(f.remove(fsys.SentPrefix+key), f.FS.SyncDir("."))
+	return errors.Join(err, f.FS.SyncDir("."))
 }
 
 // writeTries is how often a file is written, because another process may take its temporary file away.

@@ -8,6 +8,10 @@ type CallerAnswer struct {
 	Role  string `json:"role,omitempty"`  // of this machine in a pair: leads, lapsed or follows
 	Stale bool   `json:"stale,omitempty"` // this machine of a pair may be out of date
 
+	// RetrySeconds is how long a numbered request may be repeated, and absent if the server takes no numbers.
+	RetrySeconds  float64 `json:"retry_seconds,omitempty"`
+	KeyAgeSeconds float64 `json:"key_age_seconds,omitempty"` // how long idempotency keys are remembered
+
 	Refused string `json:"refused,omitempty"` // why the caller is not let in; then the fields below are left out
 
 	MaxRecord  int64 `json:"max_record,omitempty"`      // bytes of the longest record

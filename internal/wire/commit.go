@@ -15,6 +15,9 @@ import (
 type Commit struct {
 	If     []Condition `json:"if,omitempty"`
 	Append []Part      `json:"append"`
+
+	Request  []byte            `json:"request_base64,omitzero"`
+	Consumer *ConsumerProgress `json:"consumer,omitempty"`
 }
 
 // Condition is an aof.Condition.
@@ -53,7 +56,10 @@ func (h Headers) MarshalJSON() ([]byte, error) {
 
 // OfCommit is a commit as a client sends it. The data is in base64, whose size does not depend on its bytes.
 func OfCommit(c *aof.Commit) *Commit {
-	out := &Commit{Append: make([]Part, len(c.Append))}
+	out := &Commit{Append: make([]Part, len(c.Append)), Request: c.Request}
+	if p := c.Progress; p != nil {
+		out.Consumer = &ConsumerProgress{p.Session.Consumer, p.Session.ID, p.From.String(), p.To.String()}
+	}
 	for _, cond := range c.If {
 		out.If = append(out.If, ofCondition(cond))
 	}
@@ -95,6 +101,8 @@ type Committed struct {
 	Records uint64        `json:"records"`
 	Bytes   int64         `json:"bytes"`
 	Seconds float64       `json:"seconds"`
+
+	Repeated bool `json:"repeated,omitempty"` // the commit had been applied before; records and bytes are then 0
 }
 
 // PartReceipt is an aof.PartReceipt.
@@ -108,9 +116,12 @@ type PartReceipt struct {
 
 // OfReceipt is the report of a commit that was accepted.
 func OfReceipt(c *aof.Commit, r aof.Receipt) Committed {
-	done := Committed{Parts: make([]PartReceipt, len(r.Parts))}
+	done := Committed{Parts: make([]PartReceipt, len(r.Parts)), Repeated: r.Repeated}
 	for i, p := range r.Parts {
 		done.Parts[i] = PartReceipt{Stream: p.Stream, First: p.First, Last: p.Last, Cursor: p.Cursor.String()}
+		if r.Repeated {
+			continue
+		}
 		records := c.Append[i].Records
 		done.Records += uint64(len(records))
 		for j := range records {

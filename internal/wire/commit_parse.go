@@ -86,13 +86,22 @@ type commitParser struct {
 }
 
 func (p *commitParser) commit() error {
-	err := p.object([]string{"if", "append"}, func(key string) error {
-		if key == "if" {
+	err := p.object([]string{"if", "append", "request_base64", "consumer"}, func(key string) (err error) {
+		switch key {
+		case "if":
 			return p.array(key, "condition", p.condition)
+		case "append":
+			return p.array(key, "part", p.part)
+		case "request_base64":
+			return p.value(key, &p.c.Request, "a base64 string")
 		}
-		return p.array(key, "part", p.part)
+		var progress ConsumerProgress
+		if err = p.value(key, &progress, `an object with "name", "session", "from" and "to"`); err == nil {
+			p.c.Progress, err = progress.parse()
+		}
+		return err
 	})
-	if err == nil && len(p.c.Append) == 0 {
+	if err == nil && len(p.c.Append) == 0 && p.c.Progress == nil {
 		return errors.New(`a commit needs at least one part in "append"`)
 	}
 	return err

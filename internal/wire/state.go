@@ -57,6 +57,8 @@ type Now struct {
 	Sends      []Sends `json:"sends,omitempty"`       // the servers that the store sends to
 	HasSenders bool    `json:"has_senders,omitempty"` // other stores have sent to this one
 
+	Consumers []Consumer `json:"consumers,omitempty"` // only on a leader
+
 	DiskLacks int64 `json:"disk_lacks,omitempty"` // bytes more that have to be free there for appends to go on
 	Short     bool  `json:"short,omitempty"`      // there is no room for another file of the journal: appends fail, or will when the open one is full
 

@@ -48,6 +48,8 @@ type Appended struct {
 	Expected aof.Seq `json:"expected,omitempty"` // what next was to be and is not
 	Seconds  float64 `json:"seconds"`
 
+	Repeated bool `json:"repeated,omitempty"` // an earlier request with the same key has appended these records
+
 	// WithoutEventTime counts the records that got no event time although it was to be read from their text.
 	WithoutEventTime uint64 `json:"without_event_time,omitempty"`
 }

@@ -70,9 +70,19 @@ groups:
           summary: "Streams of {{ $labels.instance }} that had records every minute have been silent for 10 minutes"
           runbook: docs/runbook.md#a-stream-is-silent
 
+      - alert: AofConsumerStalled
+        # The consumer has stopped, or records have waited for five minutes while its position has not moved.
+        expr: aof_consumer_stalled == 1
+        for: 1m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "Consumer {{ $labels.consumer }} of {{ $labels.instance }} makes no progress: run aof consumer ls"
+          runbook: docs/runbook.md#a-consumer-is-stalled
+
       - alert: AofFinding
         # Health checks without a dedicated rule.
-        expr: aof_finding{kind=~"backup|bucket|certificate|clock|follower-kept|same-name|sender-gap|sender-silent|stale|surge|tokens-differ|unchecked|unsent|upload-interval"} == 1
+        expr: aof_finding{kind=~"backup|bucket|certificate|clock|follower-kept|keys|same-name|sender-gap|sender-silent|stale|surge|tokens-differ|unchecked|unsent|upload-interval"} == 1
         for: 5m
         labels:
           severity: ticket

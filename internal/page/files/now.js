@@ -6,6 +6,7 @@ import {inline, section} from './manual.js';
 import {Hour, Plot} from './plot.js';
 import {ago, aheadOfHere, count, lasting, local, many, moment, now, rate, size} from './words.js';
 import {storeActions} from './actions.js';
+import {showConsumers} from './consumers.js';
 import {showSending} from './sending.js';
 
 const queues = {
@@ -42,6 +43,7 @@ export class Now {
     };
     this.room = el('section.room', {'aria-label': 'Disk space'});
     this.rest = el('section.rest', {'aria-label': 'Uploads and background work'});
+    this.consumers = el('section.consumers', {'aria-label': 'Consumers', hidden: true});
     this.sending = el('section.sending', {'aria-label': 'Store-and-forward', hidden: true});
     this.noHistory = el('p.small', {hidden: true},
       'This program records no history (see aofhttp.History), so the charts cover only this visit.');
@@ -49,7 +51,7 @@ export class Now {
       'Grey areas have no data: the server was not running, or was killed before it saved its statistics.');
     this.node = el('div', null, el('h1.away', null, 'Overview'), this.clocks, this.bucket, this.lease, this.verdict,
       this.start, el('section.plots', {'aria-label': 'The last hour'}, Object.values(this.plots).map((p) => p.node)),
-      this.noHistory, this.unknown, el('div.halves', null, this.room, this.rest), this.sending, app.may('admin') || app.may('watch') ? storeActions(app) : null);
+      this.noHistory, this.unknown, el('div.halves', null, this.room, this.rest), this.consumers, this.sending, app.may('admin') || app.may('watch') ? storeActions(app) : null);
     this.seconds = 10;
     this.hour = new Hour(this.seconds);
     this.after = 0;
@@ -117,6 +119,7 @@ export class Now {
     this.unknown.hidden = this.own || !this.hour.watched().includes(false);
     this.showRoom(s);
     this.showRest(s);
+    showConsumers(this.consumers, s.consumers);
     showSending(this.sending, s.sends, this.senders);
   }
 

@@ -1,0 +1,119 @@
+package aofcmd
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/aof2/aof"
+)
+
+// catConsumer prints the records that a consumer has not handled, and moves its position.
+func catConsumer(cmd *cobra.Command, a *app, names []string, o *catOptions) error {
+	for _, name := range []string{
+		"from", "to", "until", "before", "event-time", "find", "errors", "around", "cursor", "read-only", "local", "bucket",
+	} {
+		if cmd.Flags().Changed(name) {
+			return usagef("omit it", "--%s cannot be used with --consumer", name)
+		}
+	}
+	if o.last.value != 0 || o.after.cursor != (aof.Cursor{}) {
+		return usagef("use --last 0, --since, or --after with a cursor of several streams",
+			"a consumer cannot start at a record of one stream")
+	}
+	ask := aof.ConsumerOptions{
+		Names: names, Types: aof.Types(o.types...), AcceptGaps: o.keepGoing, MaxAttempts: 1,
+		Start:   aof.Start{End: o.last.set, Time: o.since.at, After: o.after.position},
+		OnError: func(err error) { a.note("%s", plain(err)) },
+	}
+	if o.inBucket {
+		ask.InBucket = new(true)
+	}
+	if err := ask.Check(o.consumer); err != nil {
+		return usagef("see `aof cat --help`", "%s", plain(err))
+	}
+	ctx, stop := context.WithCancel(cmd.Context())
+	defer stop()
+	a.out = catOutput(a.out, o, isMany(names))
+	a.endless.Store(o.follow)
+	p := a.printer(o)
+	p.named = isMany(names)
+	err := withLog(ctx, a, o.follow, func(log aof.Log) error {
+		if _, own := log.(*aof.Store); own && o.follow { // it would lock out every writer
+			return usagef("start `aof serve`, or omit --follow", "--consumer with --follow needs a server")
+		}
+		printing := &printingLog{Log: log, p: p, note: a.note, follows: o.follow, began: time.Now()}
+		return aof.Consume(ctx, printing, o.consumer, ask, func(_ context.Context, d *aof.Delivery) error {
+			if p.name, p.id, p.records = d.Stream, d.Position().ID, p.records+1; p.enough() {
+				stop()
+			}
+			return outputError(p.print(d.Record))
+		})
+	})
+	if errors.Is(err, errCaughtUp) || errors.Is(err, context.Canceled) && p.enough() {
+		return nil
+	}
+	return explainConsumer(o.consumer, err)
+}
+
+var errCaughtUp = errors.New("the consumer has caught up")
+
+// printingLog adapts a log to a consumer that prints.
+type printingLog struct {
+	aof.Log
+	p       *printer
+	note    noter
+	follows bool
+	began   time.Time
+	done    bool // a record from after began was fetched
+}
+
+// SetConsumer keeps the settings of an existing consumer, for which cat has no flags or may not have been given them.
+func (l *printingLog) SetConsumer(ctx context.Context, name string, o aof.ConsumerOptions) error {
+	all, err := l.Consumers(ctx)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(all, func(c aof.ConsumerInfo) bool { return c.Name == name }); i >= 0 {
+		o.Hold, o.AcceptGaps = all[i].Hold, o.AcceptGaps || all[i].AcceptGaps
+		o.InBucket = new(o.InBucket != nil || all[i].InBucket)
+	}
+	return l.Log.SetConsumer(ctx, name, o)
+}
+
+// Fetch ends the consumer once it has caught up, unless it follows.
+func (l *printingLog) Fetch(ctx context.Context, sn aof.Session) (aof.Fetched, error) {
+	if l.done {
+		return aof.Fetched{}, errCaughtUp
+	}
+	sn.Wait = time.Millisecond
+	got, err := l.Log.Fetch(ctx, sn)
+	if err == nil && got.Standby {
+		l.note("another process runs this consumer, so this one waits to take over")
+	}
+	for sn.Wait = time.Second; err == nil && got.Standby; {
+		got, err = l.Log.Fetch(ctx, sn)
+	}
+	switch sn.Wait = 0; {
+	case err != nil:
+	case got.From != got.To:
+		n := len(got.Records)
+		l.done = !l.follows && n > 0 && got.Records[n-1].Time.After(l.began) && !got.More
+	case l.follows:
+		return l.Log.Fetch(ctx, sn)
+	default:
+		err = errCaughtUp
+	}
+	return got, err
+}
+
+// Commit stores the position only after the records before it have been written.
+func (l *printingLog) Commit(ctx context.Context, c *aof.Commit) (aof.Receipt, error) {
+	if err := l.p.w.Flush(); err != nil {
+		return aof.Receipt{}, outputError(err)
+	}
+	return l.Log.Commit(ctx, c)
+}

@@ -1,0 +1,229 @@
+package aof
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/aof2/aof/internal/catalog"
+)
+
+// This file relates trims and deletions, which count in seqs, to consumers, which count in global positions. A trim
+// records the position of its last record in the catalog. A loss is derived from that, so it survives exactly as the
+// trim does, even if a restore has the trim and an older position of the consumer.
+
+// recordID identifies a record.
+type recordID struct {
+	ordinal uint32
+	seq     uint64
+}
+
+// placeWait limits a read of one record on behalf of retention.
+const placeWait = 10 * time.Second
+
+// placeBounds is what the catalog and the journal know about the global position of a record.
+type placeBounds struct {
+	stream          catalog.StreamState
+	least, most     uint64
+	packed, evicted bool
+}
+
+// bounds returns bounds for the position of a record. Records of format 1, which have none, count as position 1.
+func (cs *consumers) bounds(c *catalog.Catalog, r recordID) placeBounds {
+	b := placeBounds{most: math.MaxUint64}
+	b.stream, _ = c.ByOrdinal(r.ordinal)
+	segments := b.stream.Segments
+	i := sort.Search(len(segments), func(i int) bool { return segments[i].Last >= r.seq })
+	if i < len(segments) && segments[i].First <= r.seq {
+		p := c.PlacesIn(segments[i].Pack)
+		b.least, b.most, b.packed, b.evicted = p.First, max(p.Last, 1), true, c.Location(segments[i].Pack).Evicted
+	} else if l := cs.journal.Lane(r.ordinal); l != nil && r.seq <= l.Durable() {
+		b.most = max(cs.journal.Order.Placed(), 1)
+	}
+	return b
+}
+
+// placeFor returns an upper bound for the position of a record. It reads the record, unless the bounds of its pack show
+// for each consumer of its stream whether that has handled it. With an error, the bound is still valid.
+func (cs *consumers) placeFor(ctx context.Context, r recordID) (placeBounds, error) {
+	var b placeBounds
+	cs.ledger.Read(func(c *catalog.Catalog) { b = cs.bounds(c, r) })
+	unclear := func(c consumer) bool {
+		at := c.Position.Place
+		return (!b.packed || b.least <= at+1 && at < b.most) && c.selects(b.stream.Name)
+	}
+	err := cs.table.load(ctx)
+	if err != nil || r.seq < b.stream.First || !slices.ContainsFunc(cs.all(), unclear) {
+		return b, err
+	}
+	place, err := cs.exactPlace(ctx, r, &b.stream)
+	if err == nil {
+		b.most = place
+	}
+	return b, err
+}
+
+// exactPlace reads the position of a record. It caches the result, because retention asks again while a hold lasts.
+func (cs *consumers) exactPlace(ctx context.Context, id recordID, s *catalog.StreamState) (uint64, error) {
+	const mostCached = 1 << 16
+	cs.mu.Lock()
+	place, known := cs.places[id]
+	cs.mu.Unlock()
+	l := cs.journal.Lane(id.ordinal)
+	if known {
+		return place, nil
+	} else if l == nil {
+		return 0, ErrNotFound
+	}
+	o := ReaderOptions{From: Seq(id.seq), To: Seq(id.seq)}
+	r, err := newReader(ctx, cs.journal, cs.ledger, l, s.Name, s.CreatedMs, o, cs.fetches, nil)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = r.Close() }() // which never fails
+	if id.seq >= uint64(bounds(cs.journal, l).Next) {
+		return 0, ErrInvalid // Next would wait for an append
+	}
+	if _, err := r.Next(ctx); err != nil {
+		return 0, err
+	}
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if len(cs.places) >= mostCached {
+		clear(cs.places)
+	}
+	cs.places[id] = max(r.place, 1)
+	return cs.places[id], nil
+}
+
+// trimPlace prepares the trim of a stream's records up to last. Its result gives catalog.Trimmed.Place within the
+// decision. If the record cannot be read, a bound takes its place, which may stop a consumer that has lost nothing.
+func (cs *consumers) trimPlace(ctx context.Context, ordinal uint32, last uint64) func(*catalog.Catalog) uint64 {
+	r, place := recordID{ordinal, last}, uint64(math.MaxUint64)
+	if cs.table.find() != nil {
+		b, _ := cs.placeFor(ctx, r)
+		place = b.most
+	}
+	return func(c *catalog.Catalog) uint64 {
+		if _, used := c.ByName(catalog.ConsumersStream); !used {
+			return 0 // earlier versions can still read the trim
+		}
+		if place := min(place, cs.bounds(c, r).most); place != math.MaxUint64 {
+			return place
+		}
+		return cs.journal.Order.Placed() + 1 // the record is not durable, so no consumer has handled it
+	}
+}
+
+// holds reports whether a consumer holds the record of a stream at a position, or may do so.
+func (cs *consumers) holds(stream string, place uint64) bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for _, e := range cs.byName {
+		if e.definition != nil && e.Hold && e.Position.Place < place && e.selects(stream) {
+			return true
+		}
+	}
+	return cs.unsure > 0
+}
+
+// background returns the context for a read on behalf of retention.
+func (cs *consumers) background() (context.Context, context.CancelFunc) {
+	if cs.store == nil {
+		return context.WithTimeout(context.Background(), placeWait)
+	}
+	return context.WithTimeout(cs.store.keeper.ctx, placeWait)
+}
+
+// Holds implements retention.Consumers. Records also stay while the table, or a record whose position decides whether
+// a consumer loses it, is out of reach.
+func (cs *consumers) Holds(full bool) func(ordinal uint32, last uint64) bool {
+	if cs.table.find() == nil {
+		return nil
+	}
+	away := false // one failed request is enough for a plan
+	return func(ordinal uint32, last uint64) bool {
+		ctx, cancel := cs.background()
+		defer cancel()
+		if away {
+			cancel()
+		}
+		b, err := cs.placeFor(ctx, recordID{ordinal, last})
+		away = away || ctx.Err() != nil || errors.Is(err, ErrUnavailable)
+		switch {
+		case cs.store != nil && cs.store.leading != nil && !cs.ordered.Load() && cs.table.loaded.Load():
+			return true // the files of senders' holds are about to be written
+		case full && !b.evicted:
+			return false
+		case !cs.table.loaded.Load(), err != nil && away:
+			return true
+		}
+		return cs.holds(b.stream.Name, b.most)
+	}
+}
+
+// Trimming implements retention.Consumers.
+func (cs *consumers) Trimming(ordinal uint32, last uint64, full bool) func(*catalog.Catalog) (uint64, bool) {
+	ctx, cancel := cs.background()
+	defer cancel()
+	placeIn := cs.trimPlace(ctx, ordinal, last)
+	return func(c *catalog.Catalog) (place uint64, held bool) {
+		place, b := placeIn(c), cs.bounds(c, recordID{ordinal, last})
+		return place, place != 0 && (!full || b.evicted) && cs.holds(b.stream.Name, place)
+	}
+}
+
+// trimmed returns ErrTrimmed if a trim has removed records that a consumer had not handled.
+func (cs *consumers) trimmed(c consumer) (err error) {
+	cs.ledger.Read(func(cat *catalog.Catalog) {
+		for s := range cat.TrimmedAfter(c.Position.Place, c.Since) {
+			if c.selects(s.Name) {
+				err = fmt.Errorf("%w, and consumer %q had not handled all earlier records. Reset the consumer to "+
+					"continue without them", &TrimmedError{Stream: s.Name, First: Seq(s.First)}, c.name)
+				return
+			}
+		}
+	})
+	return err
+}
+
+// losing prepares the deletion or erasure of a stream's records up to last. Once that is accepted, its result reports
+// the consumers that had not handled them all.
+func (cs *consumers) losing(ctx context.Context, ordinal uint32, last uint64) (report func()) {
+	l := cs.journal.Lane(ordinal)
+	if cs.table.find() == nil || ordinal == 0 || l == nil || min(last, l.Durable()) < l.First() {
+		return func() {}
+	}
+	b, _ := cs.placeFor(ctx, recordID{ordinal, min(last, l.Durable())})
+	return func() {
+		for _, c := range cs.all() {
+			if c.Position.Place < b.most && c.selects(b.stream.Name) {
+				// If the store is full, only the event reports the gap.
+				_, _ = cs.noteGap(c.name, false, fmt.Errorf("records of stream %d were deleted or erased", ordinal))
+			}
+		}
+	}
+}
+
+// noteGap reports that a consumer misses records, and tries to count that durably. With accepts, the trims so far are
+// no longer a loss for it.
+func (cs *consumers) noteGap(name string, accepts bool, why error) (seq uint64, err error) {
+	seq, err = cs.tryChange(func() (*consumerItem, error) {
+		c := cs.get(name)
+		if c.definition == nil {
+			return nil, errNoConsumer(name)
+		}
+		if c.Gaps++; accepts {
+			c.Since = cs.restart(c.Position, 0).Since
+		}
+		return &consumerItem{Name: name, Progress: &c.progress}, nil
+	})
+	if err == nil || !accepts {
+		cs.events.aside(Event{Kind: EventSkipped, Detail: name, Err: fmt.Errorf("consumer %q misses records: %w", name, why)})
+	}
+	return seq, err
+}
