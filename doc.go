@@ -24,6 +24,12 @@
 // [Stream.Read] reads one stream and waits for new records, and [Store.Read] reads all streams in one global order. To
 // resume after a restart, save [Record.Cursor] or [StreamRecord.Position] with your results.
 //
+// # Transactions and consumers
+//
+// [Update] runs a function that reads streams and appends, and runs it again after a conflict. [Consume] passes records
+// to a handler and stores its position in the log, in the same commit as the handler's appends. Both take a [Log],
+// which is a Store or a client of a server.
+//
 // # Durability
 //
 // By default, when an append returns without an error, its records have been fsynced. After a crash of the process or
@@ -43,7 +49,8 @@
 //     again. While the store is open, [Stream.WaitDurable] determines the outcome.
 //
 // [Retryable] reports whether a call may be repeated. An error that matches [ErrUnsettled] also matches the error that
-// ended the wait, such as a context's.
+// ended the wait, such as a context's. An append, a commit or an update with an idempotency key may be repeated after
+// any error, and is applied once: see [Commit.IdempotencyKey].
 //
 // # Storage tiers and the bucket
 //

@@ -174,7 +174,7 @@ func exampleSources(t *testing.T) string {
 	var code strings.Builder
 	for _, pattern := range []string{
 		"example_*_test.go", "aofclient/example*_test.go", "aofcmd/example_test.go", "object/location/example_test.go",
-		"examples/course/school.go", "examples/resume/main.go",
+		"examples/bank/bank.go", "examples/resume/main.go",
 	} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {

@@ -26,6 +26,7 @@ func TestThePageHasTheReplyToEveryError(t *testing.T) {
 		"ErrDiverged": aof.ErrDiverged, "ErrFull": aof.ErrFull, "ErrLocked": aof.ErrLocked, "ErrCorrupt": aof.ErrCorrupt,
 		"ErrReadOnly": aof.ErrReadOnly, "ErrStale": aof.ErrStale, "ErrVersion": aof.ErrVersion,
 		"ErrNotLocal": aof.ErrNotLocal, "ErrUnavailable": aof.ErrUnavailable, "ErrFenced": aof.ErrFenced,
+		"ErrKeyReused": aof.ErrKeyReused, "ErrTooMany": aof.ErrTooMany, "ErrReplaced": aof.ErrReplaced,
 		"ErrUnsettled":             &aof.UnsettledError{First: 1, Last: 1, Err: aof.ErrClosed},
 		"context.DeadlineExceeded": context.DeadlineExceeded, "context.Canceled": context.Canceled,
 		"any other": errors.New("something else"),

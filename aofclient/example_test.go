@@ -158,13 +158,13 @@ func ExampleClient_Read() {
 	// orders/carla: a lamp
 }
 
-// With SoleWriter and AckBucket, a successful append is stored exactly once and survives a failover.
+// With AckBucket, a successful append is stored exactly once and survives a failover.
 func ExampleStream_AppendBatch() {
 	addresses, end := serverWith(&aof.Options{Cold: objecttest.NewMemory()}) // for a pair: "URL,URL"
 	defer end()
 	ctx := context.Background()
 
-	client, err := aofclient.New(addresses, &aofclient.Options{Token: os.Getenv("AOF_TOKEN"), SoleWriter: true})
+	client, err := aofclient.New(addresses, &aofclient.Options{Token: os.Getenv("AOF_TOKEN")})
 	if err != nil {
 		log.Fatal(err)
 	}

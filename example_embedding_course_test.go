@@ -1,4 +1,4 @@
-package main
+package aof_test
 
 import (
 	"errors"
@@ -13,7 +13,7 @@ import (
 
 // rush lets 32 students ask for course 0 at once, and the first four also for seven others. Course 7 is closed
 // meanwhile. done is called for each place that is acknowledged.
-func rush(t *testing.T, s school, done func(place string)) {
+func (s school) rush(t *testing.T, done func(place string)) {
 	var all sync.WaitGroup
 	for i := range 32 + 4*7 {
 		student, course := fmt.Sprint(i), "0"
@@ -23,7 +23,7 @@ func rush(t *testing.T, s school, done func(place string)) {
 		all.Go(func() {
 			if err := s.enrol(t.Context(), student, course); err == nil {
 				done(student + " in " + course)
-			} else if !errors.Is(err, errFull) && !errors.Is(err, errTooMany) && !errors.Is(err, errClosed) {
+			} else if !errors.Is(err, errCourseFull) && !errors.Is(err, errTooManyCourses) && !errors.Is(err, errCourseClosed) {
 				t.Error(err)
 			}
 		})
@@ -36,21 +36,21 @@ func rush(t *testing.T, s school, done func(place string)) {
 
 // inspect wants each place in both lists or in none, the acknowledged ones among them, and no rule broken. It returns
 // how many students course 0 has.
-func inspect(t *testing.T, s school, acknowledged []string) int {
+func (s school) inspect(t *testing.T, acknowledged []string) int {
 	t.Helper()
 	records, halves := map[string]int{}, map[string]int{}
-	for rec, err := range s.store.Read(t.Context(), aof.StoreReaderOptions{ToNewest: true}) {
+	for rec, err := range s.log.Read(t.Context(), aof.StoreReaderOptions{ToNewest: true}) {
 		if err != nil {
 			t.Fatal(err)
 		}
 		records[rec.Stream]++
 		switch kind, name, _ := strings.Cut(rec.Stream, "/"); kind {
 		case "course":
-			if halves[string(rec.Data)+" in "+name]++; records[rec.Stream] > places || records["closed/"+name] > 0 {
+			if halves[string(rec.Data)+" in "+name]++; records[rec.Stream] > seatsPerCourse || records["closed/"+name] > 0 {
 				t.Errorf("course %s is full or closed, and has got student number %d", name, rec.Seq)
 			}
 		case "student":
-			if halves[name+" in "+string(rec.Data)]++; records[rec.Stream] > mostCourses {
+			if halves[name+" in "+string(rec.Data)]++; records[rec.Stream] > coursesPerStudent {
 				t.Errorf("student %s has %d courses", name, rec.Seq)
 			}
 		}
@@ -68,27 +68,28 @@ func inspect(t *testing.T, s school, acknowledged []string) int {
 	return records["course/0"]
 }
 
-// The power fails again and again during the rush. On each disk that is left, everybody asks once more.
+// The power fails again and again during the rush. On each disk that is left, all students ask once more.
 func TestTheCourseSurvivesACrash(t *testing.T) {
+	t.Parallel()
 	disk := aoftest.NewDisk(t)
 	var mu sync.Mutex
 	var done []string
 	crashes := map[*aoftest.Disk][]string{}
-	rush(t, school{disk.Open(aoftest.Small())}, func(place string) {
+	school{disk.Open(aoftest.Small())}.rush(t, func(place string) {
 		mu.Lock()
 		defer mu.Unlock()
 		if done = append(done, place); len(done)%6 == 1 {
 			crashes[disk.Crash(uint64(len(done)))] = done
 		}
 	})
-	if len(done) < places {
+	if len(done) < seatsPerCourse {
 		t.Fatalf("only %d places were given", len(done))
 	}
 	for after, acknowledged := range crashes {
 		again := school{after.Open(aoftest.Small())}
-		inspect(t, again, acknowledged)
-		rush(t, again, func(string) {})
-		if n := inspect(t, again, acknowledged); n != places {
+		again.inspect(t, acknowledged)
+		again.rush(t, func(string) {})
+		if n := again.inspect(t, acknowledged); n != seatsPerCourse {
 			t.Errorf("course 0 has %d students", n)
 		}
 	}
