@@ -1,7 +1,6 @@
 package aofcmd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -37,6 +36,8 @@ var situations = map[string][]situation{
 	"Old records are not removed":   {{"the limit is right", aRightLimit}, {"the limit is mistyped", aMistypedLimit}},
 	"The upload backlog is growing": {{"none wait", fewAppends}, {"the bucket is not there", anUnmountedBucket}},
 	"A stream is silent":            {{"a shipper has stopped", aStoppedShipper}},
+	"A consumer is stalled":         {{"it is abandoned", anAbandonedConsumer}, {"its records are trimmed", aTrimmedConsumer}},
+	"Idempotency keys run out":      {{"the limit is raised", tooManyKeys}},
 	"Records are not sent": {
 		{"the server is back", aServerThatWasAway},
 		{"a mistyped URL", aMistypedServer},
@@ -52,7 +53,7 @@ var situations = map[string][]situation{
 		{"without a backup", deletedWithoutABackup},
 		{"appended", aWrongAppend},
 	},
-	"Personal data must be erased":             {{"in store, bucket and backup", peopleToForget}, {"in a store that was moved", forgettingAfterAMove}},
+	"Erase personal data (GDPR)":               {{"in store, bucket and backup", peopleToForget}, {"in a store that was moved", forgettingAfterAMove}},
 	"A copy of the store was used":             {{"the original goes on", aStartedCopy}},
 	"The bucket is lost or has a new owner":    {{"beside the program", aNewBucketBeside}, {"with the program stopped", aNewBucketAlone}},
 	"Recover records after a mistaken restore": {{"the restored one is kept", twoStores}},
@@ -113,17 +114,22 @@ var (
 
 func readRunbook(t *testing.T) map[string]*runbookPart {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("..", "docs", "runbook.md"))
-	if err != nil {
-		t.Fatal(err)
+	var page string
+	for _, part := range []struct{ file, from, before string }{
+		{"runbook.md", "# ", ""}, {"storage/recovery.md", "\n## ", ""}, {"storage/deleting.md", "\n## Erase", "\n### "},
+	} {
+		whole, err := os.ReadFile(filepath.Join("..", "docs", part.file))
+		_, text, found := strings.Cut(string(whole), part.from)
+		if err != nil || !found {
+			t.Fatalf("%s has no %q: %v", part.file, part.from, err)
+		}
+		if part.before != "" {
+			text, _, _ = strings.Cut(text, part.before)
+		}
+		page += part.from + text
 	}
-	more, err := os.ReadFile(filepath.Join("..", "docs", "storage/recovery.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	page = append(page, more[bytes.Index(more, []byte("\n## ")):]...)
 	book := map[string]*runbookPart{}
-	for section := range strings.SplitSeq(strings.TrimPrefix(string(page), "# "), "\n## ") {
+	for section := range strings.SplitSeq(strings.TrimPrefix(page, "# "), "\n## ") {
 		heading, text, _ := strings.Cut(section, "\n")
 		part := &runbookPart{text: strings.Join(strings.Fields(codeBlock.ReplaceAllString(text, "")), " ")}
 		for _, line := range shown(text) {

@@ -23,8 +23,7 @@ func page(t *testing.T, name string) string {
 
 // The program that the page shows is the one that runs as an example.
 func TestThePageShowsTheExampleAsItIs(t *testing.T) {
-	_, shown, _ := strings.Cut(page(t, "reference/http.md"), "## In your own program")
-	_, shown, _ = strings.Cut(shown, "```go\n")
+	_, shown, _ := strings.Cut(page(t, "server/handler.md"), "```go\n")
 	shown, _, found := strings.Cut(shown, "```\n")
 	example, err := os.ReadFile("example_test.go")
 	if err != nil || !found || !strings.Contains(string(example), shown) {
