@@ -36,7 +36,7 @@ var situations = map[string][]situation{
 	"Old records are not removed":   {{"the limit is right", aRightLimit}, {"the limit is mistyped", aMistypedLimit}},
 	"The upload backlog is growing": {{"none wait", fewAppends}, {"the bucket is not there", anUnmountedBucket}},
 	"A stream is silent":            {{"a shipper has stopped", aStoppedShipper}},
-	"A consumer is stalled":         {{"it is abandoned", anAbandonedConsumer}, {"its records are trimmed", aTrimmedConsumer}},
+	"A consumer is stalled":         {{"abandoned", anAbandonedConsumer}, {"trimmed", aTrimmedConsumer}},
 	"Idempotency keys run out":      {{"the limit is raised", tooManyKeys}},
 	"Records are not sent": {
 		{"the server is back", aServerThatWasAway},
