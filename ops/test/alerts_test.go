@@ -120,6 +120,12 @@ var incidents = []struct {
 		s.work(time.Hour)
 		s.pass(12 * time.Minute)
 	}},
+	{name: "no process runs a consumer", fires: []string{"AofConsumerStalled"}, happens: func(s *scene) {
+		if err := s.store.SetConsumer(ctx, "mailer", aof.ConsumerOptions{}); err != nil {
+			s.t.Fatal(err)
+		}
+		s.work(10 * time.Minute)
+	}},
 	{name: "nobody uploads", bucket: true, fires: []string{"AofOnlyHere"}, happens: func(s *scene) {
 		s.mustAppend(1000)
 		s.pass(2 * time.Hour)

@@ -37,6 +37,21 @@ test('names are text everywhere, and lead to their streams', async () => {
   await close(page);
 });
 
+test('the overview shows the name of a consumer as text, with its lag', async () => {
+  const name = names[0], path = `v1/consumers/~${Buffer.from(name).toString('base64url')}`;
+  await server.ask(path, {method: 'PUT', body: JSON.stringify({names: [names[1]], hold: true})});
+  const page = await open(server, 'now', {width: 390});
+  const row = page.locator('.consumers tbody tr');
+  assert.equal(await row.getByRole('rowheader').textContent(), name);
+  const [state, lag, , streams] = await row.getByRole('cell').allTextContents();
+  assert.deepEqual([state, streams], ['Not running', `${names[1]} (holds back retention)`]);
+  assert.match(lag, /^[\d.]+\s\S+/);
+  assert.equal(await page.locator('main img, main script').count(), 0);
+  await fits(page, 'a consumer with a strange name');
+  await close(page);
+  await server.ask(path, {method: 'DELETE'});
+});
+
 test('a record of 16 MiB is shown by its beginning, and can be saved whole', async () => {
   const all = Buffer.alloc((16 << 20) - 64, 'something long and ');
   await server.append('large', all, Buffer.alloc(3000, 0xff), Buffer.alloc(3000, 'é'));
