@@ -8,7 +8,7 @@ const state = (c) => c.stopped ? el('strong', null, `Stopped: ${c.stopped}`)
   : [c.active ? 'Active' : 'Not running', c.stalled ? el('strong', null, ', stalled') : null];
 const row = (c) => el('tr', null, el('th', {scope: 'row'}, given(c.name)), el('td', null, state(c)),
   el('td.number', null, c.lag_seconds ? lasting(c.lag_seconds) : '0'), el('td.number', null, count(c.gaps)),
-  el('td', null, c.names ? visible(c.names.join(', ')) : 'All', c.hold ? ' (holds back retention)' : ''));
+  el('td', null, c.names ? visible(c.names.join(', ')) || 'None yet' : 'All', c.hold ? ' (holds back retention)' : ''));
 
 /** Fills a section from the response to v1/store, or hides it. Stalled consumers come first. */
 export function showConsumers(node, consumers = []) {
