@@ -90,6 +90,8 @@ var golden = []struct {
 	{"given up", GivenUp{Records: []Range{{1, 7, 7}, {1, 9, 12}, {math.MaxUint32, 1, math.MaxUint64}}}},
 	{"began", Began{Life: 0x11223344, End: 300, Place: 1 << 44}},
 	{"merged bare", Merged{Pack: math.MaxUint64, From: []uint64{math.MaxUint64}, Size: math.MaxInt64}},
+	{"created state", Created{Ordinal: 7, Name: KeysStream, TimeMs: 1764000000000}},
+	{"trimmed at", Trimmed{Ordinal: 2, TimeMs: 1764000000002, First: 9, Place: 1 << 44}},
 }
 
 func goldenSnapshot(t *testing.T) []byte {

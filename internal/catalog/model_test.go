@@ -313,7 +313,7 @@ func randomDecision(rng *rand.Rand, m *model) Decision {
 		if s := m.streams[ordinal]; s != nil {
 			first = s.first + uint64(rng.IntN(6))
 		}
-		return Trimmed{ordinal, first, rng.Int64()}
+		return Trimmed{Ordinal: ordinal, First: first, TimeMs: rng.Int64()}
 	case k < 12:
 		return randomSealed(rng, m, off)
 	case k < 16:

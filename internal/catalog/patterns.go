@@ -7,42 +7,6 @@ import (
 	"strings"
 )
 
-// The state streams, in which a store keeps its own tables. Their names end in a NUL, which no other name may contain,
-// so they cannot collide with a user's stream or be named in a request.
-const (
-	KeysStream      = "_aof.keys\x00"
-	ClientsStream   = "_aof.clients\x00"
-	ConsumersStream = "_aof.consumers\x00"
-)
-
-var stateStreams = [...]string{KeysStream, ClientsStream, ConsumersStream}
-
-// IsState reports whether name is that of a state stream.
-func IsState(name string) bool { return slices.Contains(stateStreams[:], name) }
-
-// IsReserved reports whether a store or a server keeps its own state in the stream of that name.
-//
-// It compares whole names and not a prefix, because existing stores may have other streams that begin with "_aof.".
-func IsReserved(name string) bool { return name == "_aof.sent" || IsState(name) }
-
-// StateStreams returns how many state streams exist.
-func (s *streams) StateStreams() (n int) {
-	for _, name := range stateStreams {
-		if _, ok := s.names.get(name); ok {
-			n++
-		}
-	}
-	return n
-}
-
-// Visible is ByName for a name that a caller has supplied. It does not find state streams.
-func (c *Catalog) Visible(name string) (StreamState, bool) {
-	if IsState(name) {
-		return StreamState{}, false
-	}
-	return c.ByName(name)
-}
-
 // Selects reports whether a list of patterns selects a stream. A pattern is a name, a prefix followed by *, or a name
 // that Conceal has replaced. A nil list selects every stream.
 func Selects(patterns []string, name string) bool {

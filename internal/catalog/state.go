@@ -2,16 +2,12 @@ package catalog
 
 import "iter"
 
-// trimMark is the last trim of a stream that has a Place.
-type trimMark struct {
-	place uint64 // Trimmed.Place
-	seq   uint64 // of the decision
-}
-
-// mark records the place of a trim.
-func (s *streams) mark(ordinal uint32, m trimMark) {
-	s.marks.set(s.owner, ordinal, m)
-	s.lastMarked = max(s.lastMarked, m.place)
+// Visible is ByName for a name that a caller has supplied. It does not find state streams.
+func (c *Catalog) Visible(name string) (StreamState, bool) {
+	if IsState(name) {
+		return StreamState{}, false
+	}
+	return c.ByName(name)
 }
 
 // TrimmedAfter yields the live streams from which a decision after seq may have trimmed a record after place. A
@@ -31,6 +27,3 @@ func (c *Catalog) TrimmedAfter(place, seq uint64) iter.Seq[StreamState] {
 		}
 	}
 }
-
-// hasState reports whether a snapshot needs the feature featureState.
-func (s *streams) hasState() bool { return s.StateStreams() > 0 || s.marks.size > 0 }
