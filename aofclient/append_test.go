@@ -87,7 +87,7 @@ func TestAnAnswerThatIsCutOff(t *testing.T) {
 	st := s.stream("x")
 	for cut := 1; ; cut += testsize.Pick(t, 7, 1) { // with none, the connection is broken before there is a request
 		text := fmt.Sprint("plain ", cut)
-		c := s.client(&aofclient.Options{HTTP: (&fragile{budgets: []int{cut}}).client()})
+		c := s.client(&aofclient.Options{HTTP: (&fragile{budgets: []int{cut}}).client()}).WithoutNumbers()
 		_, err := c.Stream("x").Append(t.Context(), []byte(text))
 		if err == nil {
 			if cut < 100 {
@@ -106,7 +106,8 @@ func TestAnAnswerThatIsCutOff(t *testing.T) {
 		text = fmt.Sprint("conditional ", cut)
 		next := st.Bounds().Next
 		batch := &aof.Batch{Records: []aof.Entry{{Data: []byte(text)}}, ExpectNext: next}
-		_, err = s.client(&aofclient.Options{HTTP: (&fragile{budgets: []int{cut}}).client()}).Stream("x").AppendBatch(t.Context(), batch)
+		c = s.client(&aofclient.Options{HTTP: (&fragile{budgets: []int{cut}}).client()}).WithoutNumbers()
+		_, err = c.Stream("x").AppendBatch(t.Context(), batch)
 		if !errors.As(err, &lost) || lost.First != next || lost.Last != next || errors.Is(err, aof.ErrMismatch) {
 			t.Fatalf("after %d bytes: %v", cut, err)
 		}

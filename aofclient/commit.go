@@ -109,8 +109,9 @@ func (c *Client) postCommit(ctx context.Context, rq *request, done *commitAnswer
 		err = rq.lost(err)
 	}
 	if err == nil && response.Get(wire.InstanceHeader) != "" {
+		rq.forgetOrigins(response)
 		for _, p := range done.Parts {
-			c.Stream(p.Stream).lane.noteOrigin(response, p.First, p.Last)
+			c.Stream(p.Stream).lane.noteOrigin(rq, response, p.First, p.Last)
 		}
 	}
 	return receiptOf(rq, done, err)

@@ -87,6 +87,7 @@ func TestACommitWhoseAnswerIsLostIsNeitherDoubledNorRefused(t *testing.T) {
 	s, ctx := serve(t), t.Context()
 	c, log := s.client(&aofclient.Options{SoleWriter: true}), s.stream("log")
 	other := s.stream("other")
+	s.withoutNumbers()
 	for i, conditions := range [][]aof.Condition{
 		{{Stream: "log", After: log.Begin()}},
 		nil,
@@ -147,6 +148,7 @@ func TestAServerWithoutCommitsIsCalledTooOld(t *testing.T) {
 func TestASoleWriterLosesNoAppendToItsCommits(t *testing.T) {
 	withBucket(t, aofclient.Options{SoleWriter: true}, func(s *site, _ *objecttest.Memory, c *aofclient.Client) {
 		t, ctx := s.t, s.t.Context()
+		s.withoutNumbers()
 		add := func() {
 			if _, err := c.Stream("x").Append(ctx, []byte("same")); err != nil {
 				t.Error(err)

@@ -79,7 +79,7 @@ func TestTheTokenIsSentAndItsRightsAreEnough(t *testing.T) {
 		}
 		check(t, c.Close())
 	}
-	equal(t, asked, 2)
+	equal(t, asked, 3) // the client first asks whether the server takes request numbers
 	c, err := aofclient.New(server.URL+"/logs", &aofclient.Options{TokenFunc: func(context.Context) (string, error) { return "", errors.ErrUnsupported }})
 	check(t, err)
 	defer c.Close()
@@ -209,7 +209,7 @@ func TestAnAnswerOfSomebodyElse(t *testing.T) {
 			w.WriteHeader(row.status)
 			_, _ = w.Write([]byte("<h1>no</h1>\n"))
 		})
-		_, err := s.client(nil).Stream("x").Append(t.Context(), []byte("a"))
+		_, err := s.client(nil).WithoutNumbers().Stream("x").Append(t.Context(), []byte("a"))
 		var answer *aofclient.AnswerError
 		if !errors.As(err, &answer) || answer.Status != row.status || answer.Kind != "" || !strings.Contains(err.Error(), row.message) || errors.Is(err, aof.ErrUnsettled) != row.doubt {
 			t.Errorf("%d: %v", row.status, err)

@@ -139,7 +139,7 @@ func (rq *request) settles(err error) bool {
 	}
 	refused := answer.Kind == "mismatch"
 	if rq.window != 0 { // the server looks for an earlier attempt before anything that can give these refusals
-		return refused || answer.Kind == "key-reused"
+		return refused || answer.Kind == "key-reused" || answer.Kind == "unsettled"
 	}
 	return refused && (rq.expect == never || rq.repeats && answer.first <= rq.expect)
 }

@@ -47,6 +47,14 @@ func serveOn(t *testing.T, disk *aoftest.Disk, o *aof.Options) *site {
 	return s
 }
 
+// withoutNumbers replaces the handler with one that takes no request numbers.
+func (s *site) withoutNumbers() {
+	h, err := aofhttp.New(s.store, aofhttp.Options{Allow: aofhttp.Everybody, NoRequestNumbers: true})
+	check(s.t, err)
+	s.h = h
+	s.instead(h.ServeHTTP)
+}
+
 // instead lets f answer the next requests. It returns what it was given, so that f can end itself.
 func (s *site) instead(f http.HandlerFunc) { s.front.Store(&f) }
 

@@ -57,7 +57,7 @@ type bucketWait struct {
 	answer      bucketAnswer  // the last one
 	proof       url.Values    // see lane.originOf
 	again       *request      // the append, if the next leader of a pair can be asked to repeat it
-	moved       aof.Seq       // by which the seqs have changed, because a new leader has appended the records again; may wrap
+	moved       aof.Seq       // the change of the seqs when a new leader appended the records again; may wrap
 	waiting     int           // callers that have not returned; the lane's mutex guards it
 	release     func()        // frees the request's number
 	verdict     error         // of that leader, if it lacks the records and cannot take them
@@ -97,8 +97,8 @@ func (w *bucketWait) acrossTakeover(ctx context.Context) error {
 			return inVain(ctx, err)
 		}
 		var answer appendAnswer
-		err = w.st.c.call(ctx, w.again, &answer)
-		switch {
+		w.again.take = func(res *http.Response) error { return w.st.lane.takeAnswer(w.again, res, &answer) }
+		switch err = w.st.c.do(ctx, w.again); {
 		case err == nil:
 			w.answer, w.moved = answer.bucketAnswer, w.moved+answer.First-w.first
 			if w.again.window != 0 {

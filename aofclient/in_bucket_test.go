@@ -89,6 +89,7 @@ func TestEachAppendGetsItsOwnLevel(t *testing.T) {
 // A restored store gives the seq of a lost record to another one, which must not be taken for it.
 func TestAnAppendIsNotAcknowledgedByARestoredServer(t *testing.T) {
 	withBucket(t, aofclient.Options{}, func(s *site, b *objecttest.Memory, c *aofclient.Client) {
+		c.WithoutNumbers()
 		bucket := b.Clone()
 		disk, _ := kit.Restored(s.t, bucket)
 		restored := disk.Open(&aof.Options{Cold: bucket})

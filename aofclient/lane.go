@@ -200,13 +200,6 @@ func (f *flight) waited() (n int) {
 	return n
 }
 
-// appendAnswer is the response to an append.
-type appendAnswer struct {
-	First aof.Seq `json:"first"`
-	Last  aof.Seq `json:"last"`
-	bucketAnswer
-}
-
 // fly sends what the flight carries until it is answered.
 func (f *flight) fly() {
 	ln := f.lane
@@ -230,11 +223,7 @@ func (f *flight) fly() {
 		var done appendAnswer
 		rq.take = func(res *http.Response) error {
 			wire.NoteEnd(f.ctx, res.Header)
-			err := takeJSON(rq, res, &done)
-			if err == nil {
-				ln.noteOrigin(res.Header, done.First, done.Last)
-			}
-			return err
+			return ln.takeAnswer(rq, res, &done)
 		}
 		err := f.carry(rq)
 		if numbered && c.retries.refusesNumber(err) {

@@ -20,8 +20,45 @@ type origin struct {
 	refused     map[aof.Seq]bool // seqs whose wait has reported that the record may be gone
 }
 
-// noteOrigin remembers the response to an append of records first to last.
-func (ln *lane) noteOrigin(response http.Header, first, last aof.Seq) {
+// appendAnswer is the response to an append.
+type appendAnswer struct {
+	First aof.Seq `json:"first"`
+	Last  aof.Seq `json:"last"`
+	bucketAnswer
+}
+
+// takeAnswer reads the response to an append, and remembers its origin.
+func (ln *lane) takeAnswer(rq *request, res *http.Response, done *appendAnswer) error {
+	err := takeJSON(rq, res, done)
+	if err == nil {
+		rq.forgetOrigins(res.Header)
+		ln.noteOrigin(rq, res.Header, done.First, done.Last)
+	}
+	return err
+}
+
+// placed is a range of records that one instance has taken from a request.
+type placed struct {
+	lane        *lane
+	origin      *origin
+	first, last aof.Seq
+}
+
+// forgetOrigins prepares for a response to a request that was sent again. If another instance has responded, it now
+// answers for the records, and the loss of their first copies needs no report.
+func (rq *request) forgetOrigins(response http.Header) {
+	for _, t := range rq.placed {
+		t.lane.mu.Lock()
+		for seq := t.first; seq <= t.last && t.origin.instance != response.Get(wire.InstanceHeader); seq++ {
+			t.origin.refused[seq] = true
+		}
+		t.lane.mu.Unlock()
+	}
+	rq.placed = nil
+}
+
+// noteOrigin remembers the response to a request that has appended records first to last.
+func (ln *lane) noteOrigin(rq *request, response http.Header, first, last aof.Seq) {
 	instance := response.Get(wire.InstanceHeader)
 	if instance == "" { // the server has no bucket, or is older
 		return
@@ -29,10 +66,11 @@ func (ln *lane) noteOrigin(response http.Header, first, last aof.Seq) {
 	ln.mu.Lock()
 	defer ln.mu.Unlock()
 	if n := len(ln.origins); n == 0 || ln.origins[n-1].instance != instance {
-		ln.origins = append(ln.origins, &origin{instance: instance, first: first})
+		ln.origins = append(ln.origins, &origin{instance: instance, first: first, refused: map[aof.Seq]bool{}})
 	}
 	o := ln.origins[len(ln.origins)-1]
 	o.first, o.last = min(o.first, first), max(o.last, last)
+	rq.placed = append(rq.placed, placed{ln, o, first, last})
 	if end := response.Get(wire.EndHeader); end != "" && last > o.durable {
 		o.durable, o.end = last, end
 	}
@@ -59,9 +97,6 @@ func (ln *lane) originOf(seq aof.Seq) (proof url.Values, refused func()) {
 	return proof, func() {
 		ln.mu.Lock()
 		defer ln.mu.Unlock()
-		if o.refused == nil {
-			o.refused = map[aof.Seq]bool{}
-		}
 		o.refused[seq] = true
 	}
 }

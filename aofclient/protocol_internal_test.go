@@ -72,6 +72,8 @@ func TestAMachineThatHasGoneIsNoticed(t *testing.T) {
 			}()
 			return near, nil
 		}
+		c.others = c.changes // so that no request leaves the test
+		c.WithoutNumbers()
 		began := time.Now()
 		ctx, done := context.WithTimeout(t.Context(), time.Hour)
 		defer done()

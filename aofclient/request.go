@@ -48,9 +48,10 @@ type request struct {
 	waits   bool     // for what comes. While the server is not reached it does not, so that the answer tells when that is back
 	hangUp  context.CancelFunc
 	key     string                     // its idempotency key; "" is none
-	window  time.Duration              // after sent, for which the server recognises a repeat by its key or number; 0 if it does not
+	window  time.Duration              // how long after sent the server recognises a repeat; 0 if it does not
 	sent    time.Time                  // of the first attempt that may have been applied
 	applied bool                       // an earlier call has seen it applied
+	placed  []placed                   // what the last response has said about its records
 	missed  bool                       // see resends
 	commit  *aof.Commit                // that it carries; nil is none
 	leave   func()                     // ends the attempt at a machine of a pair

@@ -216,7 +216,7 @@ func TestAProxyWithoutItsServerLeavesOneAppendInDoubt(t *testing.T) {
 		w.WriteHeader(http.StatusBadGateway)
 		return true
 	}, func(t *testing.T, st *aof.Stream, x *aofclient.Stream) {
-		_, err := x.Append(t.Context(), []byte("before"))
+		_, err := x.WithoutNumbers().Append(t.Context(), []byte("before"))
 		check(t, err)
 		down.Store(true)
 		_, err = x.Append(t.Context(), []byte("a"))
@@ -235,7 +235,7 @@ func TestAProxyThatNeverHadAServerIsGivenUp(t *testing.T) {
 		w.WriteHeader(http.StatusBadGateway)
 		return true
 	}, func(t *testing.T, _ *aof.Stream, x *aofclient.Stream) {
-		_, err := x.Append(t.Context(), []byte("a"))
+		_, err := x.WithoutNumbers().Append(t.Context(), []byte("a"))
 		is(t, err, aof.ErrUnsettled)
 		began := time.Now()
 		_, err = x.Append(t.Context(), []byte("b"))

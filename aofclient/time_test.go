@@ -257,6 +257,7 @@ func TestEachAppendGetsItsOwnAnswer(t *testing.T) {
 func TestOneOfManyGivesUp(t *testing.T) {
 	var gate chan struct{}
 	inBubble(t, func(http.ResponseWriter, *http.Request) bool { <-gate; return false }, func(t *testing.T, st *aof.Stream, x *aofclient.Stream) {
+		x.WithoutNumbers()
 		gate = make(chan struct{})
 		impatient, end := context.WithCancel(t.Context())
 		left, stays := make(chan error, 1), make(chan error, 10)
@@ -295,6 +296,7 @@ func TestAContextThatEnds(t *testing.T) {
 		}
 		return false
 	}, func(t *testing.T, st *aof.Stream, x *aofclient.Stream) {
+		x.WithoutNumbers()
 		for _, row := range []struct {
 			mode  string
 			doubt bool

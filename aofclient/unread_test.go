@@ -62,7 +62,7 @@ func TestWhatTheServerHasNotReadIsSentAgain(t *testing.T) {
 		r, err := x.Reader(t.Context(), aof.ReaderOptions{})
 		check(t, err)
 		check(t, r.Close())
-		equal(t, dialed, 6)
+		equal(t, dialed, 8) // twice for each of these requests, and for the question about request numbers
 		check(t, c.Close())
 		h.Drain()
 		server.Close(t)
@@ -93,7 +93,7 @@ func TestWhatAProxyAnswersEndsNoReader(t *testing.T) {
 		}
 		check(t, r.Close())
 		asked.Store(0)
-		_, err = s.client(nil).Stream("x").Append(t.Context(), []byte("b"))
+		_, err = s.client(nil).WithoutNumbers().Stream("x").Append(t.Context(), []byte("b"))
 		is(t, err, aof.ErrUnsettled)
 	}
 }
