@@ -113,9 +113,9 @@ func (s *stored) fromBody(c *call, ask *appendAsk) error {
 	case !ask.retry.guarded():
 		err = s.st.WaitDurable(c.ctx(), first+aof.Seq(len(entries))-1)
 	}
-	next := first + aof.Seq(len(entries))
+	next, repeated := first+aof.Seq(len(entries)), s.Repeated
 	s.Appended = wire.Appended{Stream: c.name, First: first, Last: next - 1, Next: next, Records: uint64(len(entries))}
-	s.WithoutEventTime = untimed
+	s.WithoutEventTime, s.Repeated = untimed, repeated
 	for i := range entries {
 		s.Bytes += int64(len(entries[i].Data))
 	}

@@ -60,7 +60,7 @@ func TestARefusedCommitNamesEveryConditionThatFailed(t *testing.T) {
 		})
 	s.ask("POST", commits, commitTo(`{"stream":"b","next":2},{"stream":"b","next":3}`, "new")).refused(400, "invalid")
 	s.ask("POST", commits, commitTo("")).refused(400, "invalid")
-	s.ask("POST", commits, commitTo("", "new"), "Idempotency-Key", "7").refused(400, "invalid")
+	s.ask("POST", commits, commitTo("", "new"), "Idempotency-Key", `"7`).refused(400, "invalid")
 	s.ask("POST", commits+"?ack=bucket", commitTo("", "new")).refused(400, "invalid")
 	equal(t, s.store.StreamNames(""), []string{"a", "b"})
 	equal(t, s.ask("GET", "/v1/streams/b/records", "").texts(), []string{"x"})

@@ -88,7 +88,9 @@ func changeConsumer(c *call, change func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(c.ctx(), quiet)
 	defer cancel()
 	defer context.AfterFunc(c.h.ending, func() { time.AfterFunc(roomWait, cancel) })()
-	if err := change(ctx); err != nil {
+	if err := change(ctx); errors.Is(err, context.Canceled) && !errors.Is(err, aof.ErrUnsettled) {
+		return problem("closing", "the server is shutting down")
+	} else if err != nil {
 		return err
 	}
 	c.head(http.StatusNoContent, "")
@@ -117,7 +119,7 @@ func serveFetch(c *call) (err error) {
 	c.writeBy(time.Time{})
 	got, err := c.h.store.Fetch(ctx, sn)
 	if c.writeBy(time.Now().Add(quiet)); c.h.Draining() {
-		return errDrained
+		return problem("closing", "the server is shutting down")
 	} else if err != nil {
 		return err
 	}

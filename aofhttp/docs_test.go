@@ -38,6 +38,7 @@ func TestErrorsHaveTheStatusThatThePageSays(t *testing.T) {
 		"ErrStale": aof.ErrStale, "ErrUnavailable": aof.ErrUnavailable, "ErrFenced": aof.ErrFenced, "ErrNotLocal": aof.ErrNotLocal, "ErrReadOnly": aof.ErrReadOnly,
 		"ErrMismatch": aof.ErrMismatch, "ErrDiverged": aof.ErrDiverged, "ErrTrimmed": aof.ErrTrimmed, "ErrNotFound": aof.ErrNotFound, "ErrExists": aof.ErrExists,
 		"ErrInvalid": aof.ErrInvalid, "ErrTooLarge": aof.ErrTooLarge, "ErrCorrupt": aof.ErrCorrupt, "ErrVersion": aof.ErrVersion,
+		"ErrKeyReused": aof.ErrKeyReused, "ErrTooMany": aof.ErrTooMany, "ErrReplaced": aof.ErrReplaced,
 	}
 	rows := regexp.MustCompile("(?m)^\\| `(Err[A-Za-z]+)` \\| (\\d+) \\| `[A-Z_]+` \\| (yes|no) \\|").FindAllStringSubmatch(page(t, "go/blocking.md"), -1)
 	if len(rows) != len(errs) {

@@ -238,7 +238,7 @@ func TestWhatIsNotMeantIsRefusedAndAppendsNothing(t *testing.T) {
 		{"misspelt field", "x/records", `{"records":[{"dat":"a"}]}`, []string{"Content-Type", "application/vnd.aof.records+json"}, 400, "invalid"},
 		{"misspelt parameter", "x/records?expect-next=1", "a", nil, 400, "invalid"},
 		{"parameter twice", "x/records?ack=accepted&ack=durable", "a", nil, 400, "invalid"},
-		{"key", "x/records", "a", []string{"Idempotency-Key", "1"}, 400, "invalid"},
+		{"empty key", "x/records", "a", []string{"Idempotency-Key", `""`}, 400, "invalid"},
 		{"attributes in headers", "x/records", "a", []string{"Ce-Id", "1"}, 415, "media-type"},
 		{"unknown compression", "x/records", "a", []string{"Content-Encoding", "br"}, 415, "media-type"},
 		{"no gzip", "x/records", "a", []string{"Content-Encoding", "gzip"}, 400, "invalid"},
@@ -271,7 +271,8 @@ func TestScriptsOfNamedPagesMayUseTheServer(t *testing.T) {
 	}
 	asked := s.ask("OPTIONS", "/v1/streams/x/records", "", "Origin", "https://app.example", "Access-Control-Request-Method", "POST").gives(204)
 	// Libraries for EventSource send Cache-Control, and whoever appends what is compressed says so.
-	equal(t, asked.Header.Get("Access-Control-Allow-Headers"), "Authorization, Cache-Control, Content-Encoding, Content-Type, Last-Event-ID")
+	equal(t, asked.Header.Get("Access-Control-Allow-Headers"),
+		"Authorization, Cache-Control, Content-Encoding, Content-Type, Idempotency-Key, Last-Event-ID")
 	s.ask("OPTIONS", "/v1/streams/x/records", "", "Origin", "https://other.example", "Access-Control-Request-Method", "POST").refused(405, "method")
 	for _, wrong := range []string{"*", "app.example", "https://app.example/path", "ftp://app.example"} {
 		if _, err := aofhttp.New(s.store, aofhttp.Options{Allow: aofhttp.Everybody, Origins: []string{wrong}}); err == nil {

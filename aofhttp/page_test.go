@@ -69,7 +69,9 @@ func TestACallerIsToldWhatItMayDo(t *testing.T) {
 		{"", "", `{"name":"","may":[],"refused":"aof: invalid"}`},
 	} {
 		s := serve(t, aofhttp.Options{Allow: allowing(strings.Fields(row.grants)...)})
-		equal(t, strings.TrimSpace(s.ask("GET", "/v1/caller"+row.path, "").gives(200).body), row.want)
+		before, after, found := strings.Cut(s.ask("GET", "/v1/caller"+row.path, "").gives(200).body,
+			`"retry_seconds":300,"key_age_seconds":3600,`)
+		equal(t, []any{strings.TrimSpace(before + after), found}, []any{row.want, true})
 	}
 }
 

@@ -58,12 +58,13 @@ func (s *site) now() (now wire.Now, kinds string) {
 
 func TestAFollowerServesReadersAndNamesTheLeaderToOthers(t *testing.T) {
 	inPair(t, 0, func(_ *objecttest.Memory, one, two *site) {
-		names := strings.NewReplacer("{stream}", "s", "{seq}", "1", "{kind}", "not-leader", "{file}", "now.js")
+		names := strings.NewReplacer("{stream}", "s", "{seq}", "1", "{kind}", "not-leader", "{file}", "now.js",
+			"{consumer}", "c")
 		for _, r := range aofhttp.Routes() {
 			path := names.Replace(r.Path)
 			switch {
 			case r.Path == "/v1/command", r.Path == "/metrics", r.Path == "/v1/history": // this handler has none
-			case r.Method == http.MethodGet && r.Right != aofhttp.Append:
+			case r.Method == http.MethodGet && r.Right != aofhttp.Append && !strings.HasSuffix(path, "/end"):
 				two.ask(r.Method, path, "").gives(200)
 			default:
 				a := two.ask(r.Method, path, "{}")

@@ -79,6 +79,9 @@ func TestNamesStay(t *testing.T) {
 	o := &aof.Options{Cold: objecttest.NewMemory(), HotBudget: 1 << 30, WarmBudget: 1 << 30, Lease: time.Hour}
 	s := aoftest.Memory(t, o)
 	appendTo(t, s, "a")
+	if err := s.SetConsumer(ctx, "c", aof.ConsumerOptions{}); err != nil {
+		t.Fatal(err)
+	}
 	families, _ := gather(t, New(s, &Options{Streams: []string{"*"}}))
 	h, err := aofhttp.New(s, aofhttp.Options{Allow: aofhttp.Everybody})
 	if err != nil {

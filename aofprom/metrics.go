@@ -228,5 +228,5 @@ var events = []aof.EventKind{
 	aof.EventWaiting, aof.EventTookOver, aof.EventLapsed, aof.EventRenewed,
 	aof.EventKept,
 	aof.EventSnapshot, aof.EventPoisoned, aof.EventReadOnly, aof.EventFailed, aof.EventDamage, aof.EventLifecycle, aof.EventUpgraded,
-	aof.EventClock, aof.EventExpired, aof.EventHeld, aof.EventCreated, aof.EventDeleted,
+	aof.EventClock, aof.EventExpired, aof.EventHeld, aof.EventSkipped, aof.EventCreated, aof.EventDeleted,
 }

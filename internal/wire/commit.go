@@ -102,7 +102,7 @@ type Committed struct {
 	Bytes   int64         `json:"bytes"`
 	Seconds float64       `json:"seconds"`
 
-	Repeated bool `json:"repeated,omitempty"` // the commit had been applied before; records and bytes are then 0
+	Repeated bool `json:"repeated,omitempty"` // an earlier request has appended these records
 }
 
 // PartReceipt is an aof.PartReceipt.
@@ -119,13 +119,11 @@ func OfReceipt(c *aof.Commit, r aof.Receipt) Committed {
 	done := Committed{Parts: make([]PartReceipt, len(r.Parts)), Repeated: r.Repeated}
 	for i, p := range r.Parts {
 		done.Parts[i] = PartReceipt{Stream: p.Stream, First: p.First, Last: p.Last, Cursor: p.Cursor.String()}
-		if r.Repeated {
-			continue
-		}
-		records := c.Append[i].Records
-		done.Records += uint64(len(records))
-		for j := range records {
-			done.Bytes += int64(len(records[j].Data))
+		done.Records += uint64(p.Last - p.First + 1)
+	}
+	for i := range c.Append {
+		for j := range c.Append[i].Records {
+			done.Bytes += int64(len(c.Append[i].Records[j].Data))
 		}
 	}
 	return done

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/state"
@@ -15,7 +16,8 @@ const KeyHeader = "Idempotency-Key"
 // ParseKey reads the value of KeyHeader.
 func ParseKey(value string) (key string, err error) {
 	if key = value; strings.HasPrefix(value, `"`) {
-		if key, err = strconv.Unquote(value); err != nil {
+		// Unquote would turn all invalid bytes into one character, and so different keys into one.
+		if key, err = strconv.Unquote(value); err != nil || !utf8.ValidString(value) {
 			return "", fmt.Errorf("%w: the %s begins with a quote, and is not a quoted string", aof.ErrInvalid, KeyHeader)
 		}
 	}
