@@ -117,7 +117,7 @@ AOF_SERVER (URL,URL for a failover pair). aof config shows the settings.
 
 These commands lock the store, or go through the server if one is running: append, commit,
 cat, seal, upload, hydrate, evict, trim, retention run, retention set, rm, forget, repair,
-kept append and serve. The others, cat --read-only and cat -f take no lock.
+consumer, kept append and serve. The others, cat --read-only and cat -f take no lock.
 
 Results go to stdout, and notes and errors to stderr. With --json, a command prints its report
 as one JSON object on one line. If the report of a completed change cannot be written, it goes

@@ -69,7 +69,6 @@ const appendExample = `  aof append orders orders.txt more.txt
   aof append web1 /var/log/web.log --follow
   aof append orders paid.txt --type order.paid --header by=Ada --ack bucket
   aof append orders --expect-next 11 decided.txt
-  find . -print0 | aof append files --null
   aof cat orders --format json | aof append orders --format json --dir copy
   aof append letters --delimiter '\n\n' --json < letters.txt`
 

@@ -52,7 +52,7 @@ func appendOnce(cmd *cobra.Command, a *app, args []string, o *cutOptions, format
 	return runCommit(cmd.Context(), a, commit, func(done wire.Committed) any {
 		p := done.Parts[0]
 		return wire.Appended{
-			Stream: args[0], First: p.First, Last: p.Last, Next: p.Last + 1, Records: uint64(p.Last - p.First + 1),
+			Stream: args[0], First: p.First, Last: p.Last, Next: p.Last + 1, Records: done.Records,
 			Bytes: done.Bytes, Seconds: done.Seconds, Repeated: done.Repeated,
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
@@ -45,6 +46,10 @@ records, but --last counts all: --last 100 --type paid searches the last 100 rec
 --cursor prints a cursor on stderr at the end, and --after CURSOR resumes from it at any later
 time. One cursor covers all selected streams. If a stream was recreated or has lost the record
 at the cursor, the exit code is 1. If the next records were trimmed, it is 3.
+
+--consumer NAME stores the position in the log instead, so each run prints only new records.
+The first run creates the consumer, at the beginning or as --since, --after or --last 0 says.
+Later runs ignore these three flags, and must name the same streams and types.
 
 Records that are only in the bucket are downloaded; with --local, cat stops there with exit
 code 4. It stops at damaged or missing records with exit code 1. --keep-going skips both kinds,
@@ -158,7 +163,11 @@ func (a *app) catCommand() *cobra.Command {
 			return a.cat(cmd.Context(), args, o)
 		},
 	}
-	f := cmd.Flags()
+	o.addFlags(cmd.Flags())
+	return a.settingFlags(cmd, storeSettings)
+}
+
+func (o *catOptions) addFlags(f *pflag.FlagSet) {
 	f.Var(&o.from, "from", "start at this sequence number")
 	f.Var(&o.last, "last", "start this many records before the end")
 	f.Var(&o.since, "since", "start at the first record accepted at this time or later")
@@ -183,7 +192,6 @@ func (a *app) catCommand() *cobra.Command {
 	f.StringVar(&o.consumer, "consumer", "", "print the unhandled records of the consumer `NAME`, and store its position")
 	f.StringVar(&o.file, "file", "", "read only this pack or journal file, without a store")
 	f.Var(&o.stream, "stream", "with --file: print only the stream with this ID")
-	return a.settingFlags(cmd, storeSettings)
 }
 
 // ends makes --before an --until.

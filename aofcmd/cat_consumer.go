@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -71,17 +72,37 @@ type printingLog struct {
 	done    bool // a record from after began was fetched
 }
 
-// SetConsumer keeps the settings of an existing consumer, for which cat has no flags or may not have been given them.
+// SetConsumer creates the consumer, but never changes an existing one: with another filter, its position would move
+// past records that it has not handled.
 func (l *printingLog) SetConsumer(ctx context.Context, name string, o aof.ConsumerOptions) error {
 	all, err := l.Consumers(ctx)
 	if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(all, func(c aof.ConsumerInfo) bool { return c.Name == name }); i >= 0 {
-		o.Hold, o.AcceptGaps = all[i].Hold, o.AcceptGaps || all[i].AcceptGaps
-		o.InBucket = new(o.InBucket != nil || all[i].InBucket)
+	var present []string // as in ConsumerInfo.Names
+	for _, n := range o.Names {
+		if !strings.HasSuffix(n, "*") {
+			if _, err := l.StreamEnd(ctx, n); errors.Is(err, aof.ErrNotFound) {
+				l.note("there is no stream %s yet", quoteName(n))
+				continue
+			}
+		}
+		present = append(present, n)
 	}
-	return l.Log.SetConsumer(ctx, name, o)
+	i := slices.IndexFunc(all, func(c aof.ConsumerInfo) bool { return c.Name == name })
+	if i < 0 {
+		return l.Log.SetConsumer(ctx, name, o)
+	}
+	c, set := all[i], func(s []string) []string { return slices.Compact(slices.Sorted(slices.Values(s))) }
+	if c.Names == nil {
+		c.Names = []string{"*"}
+	}
+	if !slices.Equal(set(present), set(c.Names)) || !slices.Equal(set(o.Types.List()), set(c.Types.List())) ||
+		o.AcceptGaps && !c.AcceptGaps || o.InBucket != nil && !c.InBucket {
+		return usagef("see `aof consumer ls --json`, or use another name",
+			"consumer %s exists with other streams, types or settings", quoteName(name))
+	}
+	return nil
 }
 
 // Fetch ends the consumer once it has caught up, unless it follows.

@@ -1,6 +1,7 @@
 package aofcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,7 +143,10 @@ func listConsumers(ctx context.Context, a *app, log aof.Log) error {
 			lag = wire.Ago(time.Duration(c.LagSeconds * float64(time.Second)))
 		}
 		if c.Names != nil {
-			streams = human.Visible(strings.Join(c.Names, " "))
+			streams = cmp.Or(human.Visible(strings.Join(c.Names, " ")), "(none yet)")
+		}
+		if len(c.Types) > 0 {
+			streams += fmt.Sprintf(", types %q", c.Types)
 		}
 		hold := map[bool]string{true: "yes", false: "no"}[c.Hold]
 		rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%d\t%s\t%s", quoteName(c.Name), state, lag, c.Gaps, hold, streams))
@@ -161,7 +165,8 @@ func explainConsumer(name string, err error) error {
 	switch {
 	case errors.As(err, new(*failure)):
 	case errors.Is(err, aof.ErrNotFound) && strings.Contains(err.Error(), "consumer "):
-		return &failure{code: exitUsage, err: err, what: "there is no consumer " + quoteName(name), do: "run `aof consumer ls`"}
+		what := "there is no consumer " + quoteName(name)
+		return &failure{code: exitUsage, err: err, what: what, do: "run `aof consumer ls`"}
 	case errors.Is(err, aof.ErrTrimmed):
 		return &failure{code: exitDamage, err: err, what: plain(err), do: "run " + reset + " --continue`"}
 	case errors.Is(err, aof.ErrTooMany):

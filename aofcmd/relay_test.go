@@ -20,6 +20,9 @@ import (
 // and which file is which.
 var volatile = regexp.MustCompile(`\S+ \S+ of disk space freed|no disk space was freed yet: .*|\d+(\.\d+)? (s|B|KiB|MiB)\b|"seconds":[0-9.e-]+|"(bytes|disk_bytes|data_bytes|freed\w*)":\d+|\d{16}\.aof|cursor":"[^"]*|--after \S+|\d{4}-\d\d-\d\d[T ][0-9:.]+Z?`)
 
+// stateRuns matches the run of numbered requests in a file, and the ids of streams, which that stream shifts.
+var stateRuns = regexp.MustCompile(`\{"stream":"_aof\.clients[^}]*\},|("stream":"[^"]*"),"id":\d+`)
+
 // embed has this process open the store, as any program does.
 func (c *cli) embed(o *aof.Options) *aof.Store {
 	c.t.Helper()
@@ -52,7 +55,7 @@ func TestVerbsAreTheSameBesideAProgram(t *testing.T) {
 	}
 	clean := func(c *cli, r result) string {
 		out := strings.ReplaceAll(r.stdout+"--\n"+r.stderr, cmp.Or(c.server, c.dir), "DIR")
-		return volatile.ReplaceAllString(out, "#")
+		return volatile.ReplaceAllString(stateRuns.ReplaceAllString(out, "$1"), "#")
 	}
 	for _, row := range []struct {
 		stdin string

@@ -25,10 +25,11 @@ import (
 
 // proxied is a store behind a handler that runs no commands, and behind a proxy that a test can have its way with.
 type proxied struct {
-	t       *testing.T
-	url     *url.URL
-	store   *aof.Store
-	handler atomic.Pointer[aofhttp.Handler]
+	unnumbered bool
+	t          *testing.T
+	url        *url.URL
+	store      *aof.Store
+	handler    atomic.Pointer[aofhttp.Handler]
 }
 
 // newProxied hands each request that brings records to appends, with its number from 1. That reports whether it has answered the request.
@@ -53,7 +54,7 @@ func newProxied(t *testing.T, store *aof.Store, appends func(p *proxied, n int, 
 
 // serve puts a store behind the proxy.
 func (p *proxied) serve(store *aof.Store) {
-	h, err := aofhttp.New(store, aofhttp.Options{Allow: byGrants, MaxLive: 1})
+	h, err := aofhttp.New(store, aofhttp.Options{Allow: byGrants, MaxLive: 1, NoRequestNumbers: p.unnumbered})
 	if err != nil {
 		p.t.Error(err)
 	}
@@ -168,7 +169,8 @@ func TestAppendAndCatNeedOnlyTheRoutes(t *testing.T) {
 	p.holds("orders", "1 2 3")
 }
 
-// A batch whose answer was lost is sent again if it cannot be there twice. Otherwise the command that is named is refused if it is there.
+// Without request numbers, a batch whose answer was lost is sent again if it cannot be there twice.
+// Otherwise the command that is named is refused if it is there.
 func TestAnAppendWhoseAnswerIsLost(t *testing.T) {
 	t.Parallel()
 	const named = "continue with the same input, which fails safely if these records were appended after all: " +
@@ -194,6 +196,8 @@ func TestAnAppendWhoseAnswerIsLost(t *testing.T) {
 				w.WriteHeader(http.StatusBadGateway)
 				return true
 			})
+			p.unnumbered = true
+			p.serve(p.store)
 			second := bit{after: 2, text: "2\n"}
 			if row.shared {
 				second.before = func() { appendTo(t, p.store, "orders", "x") }

@@ -57,11 +57,14 @@ func TestAChangeIsNoFailureBecauseItsReportCannotBeWritten(t *testing.T) {
 		{"token create reader --allow read:orders", "aof_"},
 		{"token revoke reader", "revoked reader"},
 		{"commit " + c.file("c.json", `{"append":[{"stream":"c","records":[{"data":""}]}]}`), "c: 1 record appended"},
+		{"consumer rm c", "consumer c: removed"},
 		{"rm orders", "orders: deleted with 10 records"},
 		{"restore --dir " + t.TempDir() + " --from " + bucket, "restored into"},
 	} {
 		args := strings.Fields(row.args)
-		tried = append(tried, args[0])
+		if tried = append(tried, args[0]); args[0] == "consumer" {
+			c.run("cat", "c", "--consumer", "c") // it notes the upgrade
+		}
 		r := c.into("/dev/full", "more\n", args...)
 		if r.code != exitDone {
 			t.Errorf("%s: exit code %d", row.args, r.code)

@@ -45,7 +45,7 @@ func TestTheTableOfRights(t *testing.T) {
 	}
 	for _, row := range commands() {
 		verb := row.name
-		if row.runs&onLeader == 0 || verb == "commit" { // commit has the rights of its route
+		if row.runs&onLeader == 0 || verb == "commit" || verb == "consumer" { // these have the rights of their routes
 			continue
 		}
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(verbs)), func(line string) bool { return strings.Fields(line)[0] == verb }) {
@@ -72,6 +72,9 @@ func TestTheTableOfRights(t *testing.T) {
 	routes := slices.DeleteFunc(aofhttp.Routes(), func(r aofhttp.Route) bool { return r.Right == 0 || r.Path == "/v1/command" })
 	for _, r := range routes {
 		many, query := !strings.Contains(r.Path, "{stream}") && (r.Right == aofhttp.List || r.Right == aofhttp.Read), ""
+		if many = many || r.Path == "/v1/consumers"; r.Path == "/v1/receipts" {
+			continue // it finds only the caller's own keys
+		}
 		if r.Right == aofhttp.Create {
 			query = "?new=true" // to find a stream, another right for it is enough
 		}
@@ -84,7 +87,11 @@ func TestTheTableOfRights(t *testing.T) {
 		t.Errorf("who was refused changed something: %v", err)
 	}
 	for _, r := range routes { // that right is enough
-		if status, text := f.ask(aofhttp.Grant{Right: r.Right, Stream: "own"}.String(), r, "own", ""); status == http.StatusForbidden {
+		grants := aofhttp.Grant{Right: r.Right, Stream: "own"}.String()
+		if r.Right == aofhttp.Consume && r.Method == http.MethodPut {
+			grants += " read:*" // the consumer's streams
+		}
+		if status, text := f.ask(grants, r, "own", ""); status == http.StatusForbidden {
 			t.Errorf("%s %s: %s", r.Method, r.Path, text)
 		}
 	}
@@ -93,7 +100,7 @@ func TestTheTableOfRights(t *testing.T) {
 // ask asks for a route about a stream.
 func (f *far) ask(grants string, route aofhttp.Route, stream, query string) (status int, text string) {
 	f.t.Helper()
-	path := strings.NewReplacer("{stream}", stream, "{seq}", "1").Replace(route.Path)
+	path := strings.NewReplacer("{stream}", stream, "{consumer}", stream, "{seq}", "1").Replace(route.Path)
 	load := `{"streams":[{"name":"` + stream + `","lacks":1}]}`
 	body := strings.NewReader(map[string]string{ // these routes have the stream in the body
 		"/v1/commits":      `{"append":[{"stream":"` + stream + `","must_exist":true,"records":[{"data":""}]}]}`,

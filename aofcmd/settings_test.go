@@ -177,6 +177,8 @@ func TestConfigShowsWhereTheSettingsComeFrom(t *testing.T) {
 		"cold           none     default\n" +
 		"local_age      none     default\n" +
 		"deleted_age    30d      default\n" +
+		"key_age        1h       default\n" +
+		"max_keys       1000000  default\n" +
 		"hot_only       false    default\n" +
 		"retention_age none default\n" +
 		"retention_bytes none default\n" +
@@ -192,7 +194,7 @@ func TestConfigShowsWhereTheSettingsComeFrom(t *testing.T) {
 	}
 	c.wantText(r.stderr, "aof: note: the variable AOF_MAX_BACH is not a setting and is ignored. "+
 		"did you mean AOF_MAX_BATCH?", "the variable AOF_ is not a setting")
-	if report := decode[configReport](t, c.ok("config", "--dir", "x", "--json")); report.DirFrom != "--dir" || report.File != "" || *report.Settings[0].Bytes != 64<<20 || *report.Settings[15].Seconds != 10 {
+	if report := decode[configReport](t, c.ok("config", "--dir", "x", "--json")); report.DirFrom != "--dir" || report.File != "" || *report.Settings[0].Bytes != 64<<20 || *report.Settings[17].Seconds != 10 {
 		t.Errorf("got %+v", report)
 	}
 }

@@ -24,6 +24,7 @@ granted:
   append:logs.*    append to all streams that start with logs. (* is a wildcard only at the end)
   list:*           see stream names; any other permission for a stream includes this
   create: trim: delete:   create, trim or delete the matching streams
+  consume:mailer   run, change or delete the consumer mailer; it also needs read for its streams
   metrics, watch   read the metrics; see the store's status, as in the web UI and aof status
   admin            manage storage; this amounts to full access, through backup and forget
   all              everything

@@ -82,6 +82,8 @@ func TestSettingsComeFromDefaultsThenTheFileThenTheEnvironmentThenFlags(t *testi
 		"retention_share":   {"0.25", "1", "0.001"},
 
 		"close_timeout": {"1s", "2m0s", "300ms"},
+		"key_age":       {"7d", "1d12h", "2d"},
+		"max_keys":      {"1000", "1", "5"},
 	}
 	for _, s := range All {
 		if s.OfServer {
