@@ -67,9 +67,9 @@ func commitOf(rec *segment.Record) CommitRef {
 // The records become durable together, so WaitDurable for any of them waits for all.
 //
 // It returns a *ConditionError if a condition does not hold, and ErrInvalid if there is no part, a part has no record,
-// a name is invalid, or two conditions contradict each other. With an IdempotencyKey, it returns ErrKeyReused, ErrTooMany
-// if Options.MaxKeys is reached, and BlockHydration while the keys are being read after Open. The other errors are
-// those of [Stream.TryAppend] and [Store.CreateStream].
+// a name is invalid, or two conditions contradict each other. With an IdempotencyKey, it returns ErrKeyReused,
+// ErrTooMany if Options.MaxKeys is reached, and BlockHydration while the keys are being read after Open. The other
+// errors are those of [Stream.TryAppend] and [Store.CreateStream].
 func (s *Store) TryCommit(c *Commit) (Receipt, error) {
 	m, err := newCommitting(&s.opts, c)
 	if err != nil {

@@ -30,14 +30,14 @@ type Session struct {
 // Fetched is the next records of a consumer.
 type Fetched struct {
 	Records  []StreamRecord // the caller may keep them
-	From, To Position       // the stored position, and that after the batch; if they differ, commit To even without records
+	From, To Position       // the stored position and the next; if they differ, commit To even without records
 	Standby  bool           // another session is active, and the other fields are zero
 	More     bool           // further records are waiting
 	Gaps     uint64         // as in ConsumerInfo
 }
 
-// Progress moves the position of a consumer as part of a Commit. The commit fails with ErrReplaced unless the session is
-// active and the position is From, and with ErrInvalid if it appends to a stream that the consumer's filter selects.
+// Progress moves the position of a consumer as part of a Commit. The commit fails with ErrReplaced unless the session
+// is active and the position is From, and with ErrInvalid if it appends to a stream that the consumer's filter selects.
 // If the position is To already, the commit is a repeat: it appends nothing, and its receipt has no parts.
 type Progress struct {
 	Session  Session
@@ -246,7 +246,8 @@ func (cs *consumers) activate(ctx context.Context, sn Session) (*fetching, error
 	s := e.session
 	s.fetching, s.timeout = s.fetching+1, sn.timeout()
 	f := &fetching{consumer: e.consumer, cs: cs, entry: e, session: s, reader: s.takeReader()}
-	if f.changed, f.got = e.changed.Reached(e.changed.At()+1), (Fetched{From: e.Position, To: e.Position}); s.at != e.Position {
+	f.changed, f.got = e.changed.Reached(e.changed.At()+1), Fetched{From: e.Position, To: e.Position}
+	if s.at != e.Position {
 		closeReader(f.reader)
 		f.reader = nil
 	}

@@ -182,8 +182,8 @@ func (cs *consumers) trimmed(c consumer) (err error) {
 	cs.ledger.Read(func(cat *catalog.Catalog) {
 		for s := range cat.TrimmedAfter(c.Position.Place, c.Since) {
 			if c.selects(s.Name) {
-				err = fmt.Errorf("%w, and consumer %q had not handled all earlier records. Reset the consumer to "+
-					"continue without them", &TrimmedError{Stream: s.Name, First: Seq(s.First)}, c.name)
+				err = fmt.Errorf("%w, and consumer %q had not handled all earlier records, so it stops "+
+					"until it is reset", &TrimmedError{Stream: s.Name, First: Seq(s.First)}, c.name)
 				return
 			}
 		}

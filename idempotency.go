@@ -141,8 +141,8 @@ func (m *committing) tryWithReceipt(name *state.Name, record []byte, w *journal.
 }
 
 // Receipt returns the receipt of the commit that has used c.IdempotencyKey, once that commit has reached the level
-// c.Ack. It appends nothing. c.Request must be set, and the other fields are ignored. Receipt returns ErrNotFound if the
-// key is unknown or has expired, and ErrKeyReused if it was used with another Request.
+// c.Ack. It appends nothing. c.Request must be set, and the other fields are ignored. Receipt returns ErrNotFound if
+// the key is unknown or has expired, and ErrKeyReused if it was used with another Request.
 func (s *Store) Receipt(ctx context.Context, c *Commit) (Receipt, error) {
 	if c == nil || c.Request == nil {
 		return Receipt{}, invalidf("looking up a receipt needs an IdempotencyKey and a Request")

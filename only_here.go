@@ -10,7 +10,7 @@ import (
 
 // OnlyHere describes the upload backlog: the records that are not yet in the bucket, and would be lost with the disk.
 // Without a bucket, these are all records. A record counts until a restore would recover it. The store's own records
-// for idempotency keys, numbered requests and consumers count too.
+// for idempotency keys, numbered requests and consumers count in Bytes and Oldest, but not in Records.
 type OnlyHere struct {
 	Records uint64 // durable records that have not been trimmed or deleted
 	// Bytes is the size of their frames before compression; in a pack, 4 KiB more for each stream. Trimmed records
@@ -21,6 +21,29 @@ type OnlyHere struct {
 	// meanwhile, it can be off by the time that passed while one journal file was filled. In a merged pack, it can be
 	// off by that time for each pack that was merged into it.
 	Oldest time.Duration
+}
+
+// backlog returns how many records are only on this disk, including those of the state streams.
+func (s *writer) backlog() uint64 {
+	var st Stats
+	s.ledger.Read(func(c *catalog.Catalog) { s.onlyHere(c, &st) })
+	return st.OnlyHere.Records
+}
+
+// stateBacklog returns the share of the state streams in the backlog.
+func (s *writer) stateBacklog() (records uint64) {
+	for _, t := range []*stateTable{s.dedup.keys, s.dedup.clients, s.consumers.table} {
+		stream := t.find()
+		if stream == nil {
+			continue
+		}
+		safe := stream.lane.First() - 1
+		if m := s.coordinator.Mover(); m != nil {
+			safe = max(safe, m.NewestInBucket(stream.lane.Ordinal))
+		}
+		records += max(stream.lane.Durable(), safe) - safe
+	}
+	return records
 }
 
 // onlyHere adds up the files and packs with records that are in no object, and the space that they take. Its cost does

@@ -289,13 +289,8 @@ func (o *Options) withDefaults() (Options, error) {
 	if c.WhenFull > WaitWhenFull {
 		return c, invalidf("WhenFull %d is neither FailWhenFull nor WaitWhenFull", c.WhenFull)
 	}
-	if c.DeletedAge == 0 {
-		c.DeletedAge = DefaultDeletedAge
-	}
+	c.DeletedAge, c.CloseTimeout = cmp.Or(c.DeletedAge, DefaultDeletedAge), cmp.Or(c.CloseTimeout, DefaultCloseTimeout)
 	c.KeyAge, c.MaxKeys = cmp.Or(c.KeyAge, DefaultKeyAge), cmp.Or(c.MaxKeys, DefaultMaxKeys)
-	if c.CloseTimeout == 0 {
-		c.CloseTimeout = DefaultCloseTimeout
-	}
 	if c.Now == nil {
 		c.Now, c.systemClock = time.Now, true
 	}

@@ -53,6 +53,7 @@ func (s *writer) stats() Stats {
 		st.Backup = s.coordinator.Retention().Unconfirmed(c)
 		s.onlyHere(c, &st)
 	})
+	st.OnlyHere.Records -= min(st.OnlyHere.Records, s.stateBacklog())
 	retained(s, &st)
 	st.Keys, st.MaxKeys = int64(s.dedup.usedKeys()), s.opts.MaxKeys
 	for _, d := range s.damaged() {

@@ -25,7 +25,8 @@ func (u *uploads) atClose() {
 		defer cancel()
 		err = u.insist(ctx, u.backlog)
 	}
-	if left := s.stats().OnlyHere.Records; left > 0 {
+	if left := s.backlog(); left > 0 {
+		left = cmp.Or(s.stats().OnlyHere.Records, left) // state records count only if there are no others
 		err = cmp.Or(s.uploadErr(), err, errors.New("aof: the last upload did not finish"))
 		s.events.emit(Event{Kind: EventFailed, Err: err, Detail: fmt.Sprintf(
 			"records that remain only on this disk: %d; keep the directory until `aof upload` has succeeded", left)})
@@ -39,7 +40,7 @@ const closeRetry = 250 * time.Millisecond
 func (u *uploads) insist(ctx context.Context, upload func(context.Context) error) error {
 	for {
 		err := upload(ctx)
-		if !mayPass(err) || u.store.stats().OnlyHere.Records == 0 {
+		if !mayPass(err) || u.store.backlog() == 0 {
 			return err
 		}
 		select {
@@ -59,10 +60,10 @@ func (u *uploads) backlog(ctx context.Context) error {
 		return translate(err)
 	}
 	if !s.journal.Supply.Wants().Active { // nothing has changed since Open, but an earlier run may have left a backlog
-		if s.stats().OnlyHere.Records == 0 {
+		if s.backlog() == 0 {
 			return nil
 		}
-		if err := u.mover.LookAll(ctx); err != nil || s.stats().OnlyHere.Records == 0 {
+		if err := u.mover.LookAll(ctx); err != nil || s.backlog() == 0 {
 			return translate(err)
 		}
 		if !u.mayCatchUp() {

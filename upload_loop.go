@@ -120,7 +120,7 @@ func newRhythm(u *uploads) *rhythm {
 		s.ledger.Read(func(c *catalog.Catalog) { r.known = c.Changed() })
 		catchesUp = u.mayCatchUp()
 	}
-	r.behind = catchesUp && s.stats().OnlyHere.Records > 0
+	r.behind = catchesUp && s.backlog() > 0
 	return r
 }
 

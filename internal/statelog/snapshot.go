@@ -11,8 +11,8 @@ type snapshot struct {
 }
 
 // Snapshot writes the table again if the stream exceeds three times its size by slack records, or at once if
-// slack is negative. Other calls proceed between its parts. For each part, limit bounds the waiting, and write is called
-// within With to pass the records to Write. After a failure, a later call begins again.
+// slack is negative. Other calls proceed between its parts. For each part, limit bounds the waiting, and write is
+// called within With to pass the records to Write. After a failure, a later call begins again.
 func (t *Table[R]) Snapshot(
 	ctx context.Context, slack int,
 	limit func(context.Context) (context.Context, context.CancelFunc), write func(context.Context, []R) error,

@@ -11,7 +11,7 @@ var Sentinels = []error{
 	aof.ErrWouldBlock, aof.ErrClosed, aof.ErrNotFound, aof.ErrExists, aof.ErrInvalid, aof.ErrTrimmed,
 	aof.ErrTooLarge, aof.ErrFull, aof.ErrLocked, aof.ErrCorrupt, aof.ErrReadOnly, aof.ErrStale, aof.ErrVersion,
 	aof.ErrNotLocal, aof.ErrUnavailable, aof.ErrFenced,
-	aof.ErrMismatch, aof.ErrDiverged, aof.ErrUnsettled,
+	aof.ErrMismatch, aof.ErrDiverged, aof.ErrUnsettled, aof.ErrKeyReused, aof.ErrTooMany, aof.ErrReplaced,
 }
 
 // SomeError is an error, the sentinels that it matches, and a part of its text.

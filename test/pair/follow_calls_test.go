@@ -19,7 +19,8 @@ import (
 var waitForTurn = []string{
 	"Store.AdoptBucket", "Store.BeginStream", "Store.CreateStream", "Store.DeleteStream", "Store.Evict", "Store.Forget",
 	"Store.ForgetAll", "Store.GiveUp", "Store.Mend", "Store.Reclaim", "Store.RunRetention", "Store.Seal", "Store.Upload",
-	"Store.Writable", "Store.Commit", "Store.TryCommit",
+	"Store.Writable", "Store.Commit", "Store.TryCommit", "Store.Receipt", "Store.StreamEnd", "Store.SetConsumer",
+	"Store.ResetConsumer", "Store.DeleteConsumer", "Store.Fetch", "Store.KeepAlive", "Store.Leave",
 	"Stream.Append", "Stream.AppendBatch", "Stream.Delete", "Stream.Evict", "Stream.Hydrate", "Stream.SetRetention",
 	"Stream.TrimBefore", "Stream.TryAppend", "Stream.TryAppendBatch", "Stream.TryHydrate",
 }
@@ -29,7 +30,8 @@ func argument(ctx context.Context, t *testing.T, of reflect.Type) reflect.Value 
 	for _, v := range []any{
 		ctx, "s", aof.Seq(1), kit.Batch(aof.AckBucket, []byte("x")), io.Discard,
 		[][]byte{[]byte("x")},
-		&aof.Commit{Append: []aof.Part{{Stream: "s", Records: []aof.Entry{{}}}}},
+		&aof.Commit{Append: []aof.Part{{Stream: "s", Records: []aof.Entry{{}}}}, IdempotencyKey: "k", Request: []byte{}},
+		aof.Session{Consumer: "s", ID: "id"},
 		aof.ReaderOptions{ToNewest: true},
 		aof.StoreReaderOptions{ToNewest: true},
 		func(aof.Event) {},
@@ -155,6 +157,10 @@ func TestEachCallOnAFollowerGoesToTheLifeThatLeads(t *testing.T) {
 		eachMethod(func(name, method string, of func(*aof.Store, *aof.Stream) any) {
 			if slices.Contains(last, name) || name == "Store.Backup" { // that is BackupArchive into a directory
 				return
+			}
+			kit.Expect(t, "consumer", b.store.SetConsumer(kit.Ctx, "s", aof.ConsumerOptions{}), nil)
+			if name == "Store.KeepAlive" {
+				_, _ = call(t, b.store, "Fetch") // which begins the session
 			}
 			got, err := call(t, of(b.store, old), method)
 			if errors.Is(err, aof.ErrExists) || errors.Is(err, aof.ErrWouldBlock) && name == "Stream.TryHydrate" {

@@ -9,7 +9,7 @@ import (
 	"github.com/aof2/aof/test/kit"
 )
 
-// A loop over records can save its place behind each of them, and whoever saves that of a Reader's record is told when it is used.
+// A loop over records can save its place behind each of them, and so can a user of Reader.Next.
 func TestARecordKnowsThePlaceBehindIt(t *testing.T) {
 	s := aoftest.Memory(t, nil)
 	st := kit.Create(t, s, "x")
@@ -36,6 +36,8 @@ func TestARecordKnowsThePlaceBehindIt(t *testing.T) {
 	defer r.Close()
 	rec, err := r.Next(kit.Ctx)
 	kit.Expect(t, "next", err, nil)
-	_, err = st.Reader(aof.ReaderOptions{FromCursor: rec.Cursor()})
-	kit.Expect(t, "go on behind a record of a Reader", err, aof.ErrDiverged)
+	want := r.Cursor()
+	if want.Digest = 0; rec.Cursor() != want {
+		t.Errorf("the record's cursor is %v, want %v", rec.Cursor(), want)
+	}
 }

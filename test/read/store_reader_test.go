@@ -112,21 +112,23 @@ func TestAStoreReaderGoesOnBehindAPosition(t *testing.T) {
 	})
 }
 
-// A record of a StoreReader knows its position until the next one comes, also if that is the end. Then it has none, rather than a wrong one.
+// A record of a StoreReader keeps its position when the reader moves on, also to the end.
 func TestARecordOfAStoreReaderHasItsPosition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, s := interleaved(t)
 		r, err := s.Reader(kit.Ctx, aof.StoreReaderOptions{ToNewest: true})
 		kit.Expect(t, "reader", err, nil)
 		var last aof.StreamRecord
+		var before aof.Position
 		for want, err := range s.Read(kit.Ctx, aof.StoreReaderOptions{ToNewest: true}) {
 			kit.Expect(t, "read", err, nil)
 			rec, err := r.Next(kit.Ctx)
 			kit.Expect(t, "next", err, nil)
-			if rec.Position() != want.Position() || last.Position() != (aof.Position{}) {
+			if rec.Position() != want.Position() || last.Position() != before {
 				t.Errorf("%s %d is at %v, not %v, and the one before at %v", rec.Stream, rec.Seq, rec.Position(), want.Position(), last.Position())
 			}
-			last = rec
+			last, before = rec, want.Position()
+			before.Record.Digest = 0 // the reader no longer has the record's data
 		}
 		_, err = r.Next(kit.Ctx)
 		kit.Expect(t, "the end", err, io.EOF)

@@ -27,8 +27,6 @@ var importTable = map[string]row{
 
 	"internal/logline": {},
 
-	"examples/bank":   {code: []string{"."}, tests: []string{"aoftest"}},
-	"examples/course": {code: []string{"."}, tests: []string{"aoftest"}},
 	"examples/resume": {code: []string{"."}},
 
 	// The parts of the command.
@@ -52,7 +50,7 @@ var importTable = map[string]row{
 	"internal/page":     {code: []string{"docs"}},
 	"docs":              {tests: []string{".", "aoftest", "aofhttp"}},
 	"docs/format":       {tests: []string{".", "aoftest", "github.com/klauspost/compress/zstd"}},
-	"aofhttp":           {code: []string{".", "internal/access", "internal/browse", "internal/sent", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/logfile", "internal/logline", "internal/page", "internal/wire", "internal/human", "internal/metric", "internal/mark", "github.com/klauspost/compress/zstd"}, tests: []string{"test/kit", "aoftest", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "test/kit/pipes"}},
+	"aofhttp":           {code: []string{".", "internal/access", "internal/state", "internal/browse", "internal/sent", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/logfile", "internal/logline", "internal/page", "internal/wire", "internal/human", "internal/metric", "internal/mark", "github.com/klauspost/compress/zstd"}, tests: []string{"test/kit", "aoftest", "internal/catalog", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "test/kit/pipes"}},
 	"aofhttp/tokenfile": {code: []string{"aofhttp", "internal/fsys", "internal/reload", "github.com/pelletier/go-toml/v2"}},
 	"internal/reload":   {},
 	"internal/access":   {code: []string{".", "internal/ctxerr", "internal/mark"}},
@@ -60,21 +58,22 @@ var importTable = map[string]row{
 	"aofclient":         {code: []string{".", "internal/sent", "internal/conns", "internal/wire", "internal/ctxerr"}, tests: []string{"aofhttp", "aoftest", "object", "object/objecttest", "test/kit", "test/kit/pipes"}},
 	"test/kit/pipes":    {},
 	"internal/serve":    {code: []string{".", "internal/memory", "internal/checkup", "internal/conns", "internal/reload", "internal/wire", "aofhttp", "aofhttp/tokenfile", "aofprom", "github.com/prometheus/client_golang/", "github.com/coreos/go-systemd/v22/"}, tests: []string{"aoftest", "object/objecttest"}},
-	"aofprom":           {code: []string{".", "aofhttp", "internal/wire", "github.com/prometheus/client_golang/"}, tests: []string{"aoftest", "internal/metric", "object/objecttest", "github.com/prometheus/client_model/go"}},
+	"aofprom":           {code: []string{".", "aofhttp", "internal/wire", "github.com/prometheus/client_golang/"}, tests: []string{"aoftest", "internal/metric", "test/kit", "object/objecttest", "github.com/prometheus/client_model/go"}},
 	"internal/logfile":  {code: []string{"github.com/klauspost/compress/zstd"}},
 	"internal/sent": {
 		code:  []string{".", "internal/fsys", "internal/statelog"},
 		tests: []string{"aoftest", "object/objecttest"},
 	},
+	"internal/state":    {},
 	"internal/statelog": {code: []string{"internal/ctxerr"}},
 
-	"internal/wire": {code: []string{".", "internal/human"}},
+	"internal/wire": {code: []string{".", "internal/human", "internal/state"}},
 	"aoftest":       {code: []string{".", "internal/fsys", "internal/fsys/memfs", "internal/segment", "object"}, tests: []string{"object/objecttest"}},
 	"": {
 		code: []string{
 			"internal/tail",
 			"internal/lease", "internal/memory", "internal/backup", "internal/shipped", "internal/coordinator", "internal/mover", "internal/sched", "internal/pace", "internal/notes", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/packs", "internal/inspect", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
-			"internal/kept", "internal/unsent",
+			"internal/kept", "internal/unsent", "internal/state", "internal/statelog", "github.com/cespare/xxhash/v2",
 		},
 		tests: []string{".", "aoftest", "object/objecttest", "test/kit"},
 	},
@@ -151,6 +150,10 @@ var importTable = map[string]row{
 		},
 		tests: []string{"test/kit/livestore", "object/objecttest"},
 	},
+	"examples/bank": {
+		code:  []string{".", "aofclient"},
+		tests: []string{"aoftest", "aofhttp", "object", "object/objecttest", "test/kit/pipes"},
+	},
 	"examples/till": {code: []string{".", "aofclient", "aofhttp"}, tests: []string{"aoftest"}},
 	"internal/unsent": {
 		code: []string{"internal/ledger", "internal/journal", "internal/catalog", "internal/fsys", "internal/notes"},
@@ -218,6 +221,9 @@ var importTable = map[string]row{
 	"test/tiers":  ofPromise,
 	"test/bucket": ofPromise,
 	"test/pair":   ofPromise,
+	"test/consume": {
+		tests: []string{".", "aofclient", "aofhttp", "aoftest", "object/objecttest", "test/kit"},
+	},
 	"test/send": {
 		tests: []string{".", "aofclient", "aofhttp", "aoftest", "internal/fsys", "internal/sent", "object/objecttest", "test/kit"},
 	},
@@ -236,6 +242,7 @@ var importTable = map[string]row{
 		code: []string{
 			".", "aoftest", "internal/coordinator", "internal/ledger", "internal/journal", "internal/catalog", "internal/segment", "internal/mark", "internal/fsys", "internal/fsys/memfs", "internal/notes", "internal/snapshot", "internal/tier/cold", "object", "object/objecttest",
 		},
+		tests: []string{"internal/state", "test/kit"},
 	},
 	"test/kernel":   {code: []string{".", "internal/segment", "internal/fsys", "object", "golang.org/x/sys/"}},
 	"test/released": {code: []string{".", "aoftest", "object/objecttest", "github.com/klauspost/compress/zstd", "golang.org/x/sys/"}}, // what writes fixtures uses the public API only: see there
