@@ -1,5 +1,7 @@
 package read
 
+import "sync"
+
 // piece is a range of a file that a window is filled from.
 type piece struct {
 	off, n int64
@@ -41,13 +43,52 @@ func (c *Cursor) gather(r *Run, where *located, from int, p piece) (more []piece
 // fetchAll fills b with the pieces, and stops at the first that cannot be read. A later fill reports the error.
 func fetchAll(f *File, pieces []piece, b []byte) (read []piece, bytes []byte) {
 	at := b
-	for i, p := range pieces {
-		if n, err := f.ReadAt(at[:p.n], p.off); err != nil || int64(n) < p.n {
+	for i := 0; i < len(pieces); {
+		n := 1
+		if f.body == nil {
+			n = nearby(pieces[i:])
+		}
+		if !fetchSpan(f, pieces[i:i+n], at) {
 			return pieces[:i], b
 		}
-		at = at[p.n:]
+		for ; n > 0; n, i = n-1, i+1 {
+			at = at[pieces[i].n:]
+		}
 	}
 	return pieces, b
+}
+
+// nearby returns how many pieces one read should cover. Copying a short gap costs less than another system call.
+func nearby(pieces []piece) (n int) {
+	const mostGap = 2 << 10
+	for n = 1; n < len(pieces); n++ {
+		gap := pieces[n].off - pieces[n-1].off - pieces[n-1].n
+		if gap < 0 || gap > mostGap || pieces[n].off+pieces[n].n-pieces[0].off > gatherBytes {
+			break
+		}
+	}
+	return n
+}
+
+var spans = sync.Pool{New: func() any { return new([gatherBytes]byte) }}
+
+// fetchSpan copies pieces to b with one read, and reports whether that has succeeded.
+func fetchSpan(f *File, pieces []piece, b []byte) bool {
+	first, last := pieces[0], pieces[len(pieces)-1]
+	if len(pieces) == 1 {
+		n, err := f.ReadAt(b[:first.n], first.off)
+		return err == nil && int64(n) == first.n
+	}
+	array, _ := spans.Get().(*[gatherBytes]byte)
+	defer spans.Put(array)
+	span := array[:last.off+last.n-first.off]
+	if n, err := f.ReadAt(span, first.off); err != nil || n < len(span) {
+		return false
+	}
+	for _, p := range pieces {
+		b = b[copy(b, span[p.off-first.off:][:p.n]):]
+	}
+	return true
 }
 
 // nextPiece moves to the next piece in the window. It returns false if there is none, or the next record was trimmed.
