@@ -285,44 +285,11 @@ func (c *Coordinator) tell(a Action, err error) {
 // is the journal's count of changes.
 // Repeated failures cause no change, because actions that need a file do not ask for one: see journal.TryDecide.
 func failures(st *sched.State, seen uint64) (failed, blocked [kinds]bool) {
-	for k, r := range st.Actions {
+	for k, r := range st.Actions[:kinds] {
 		failed[k] = r.FailedAt == seen+1
 		blocked[k] = failed[k] && isBlocked(r.Err)
 	}
 	return failed, blocked
-}
-
-// act does one action.
-func (c *Coordinator) act(a Action) error {
-	switch a.Kind {
-	case Activate:
-		return c.activate()
-	case Prepare:
-		return c.makeReady()
-	case Seal:
-		return c.seal()
-	case Retain:
-		return c.retention.Run()
-	case Recycle:
-		return c.recycle(a.File)
-	case Drop:
-		return c.drop()
-	case Remove:
-		return c.remove()
-	case Evict:
-		return c.evict(a.Pack)
-	case Cut:
-		return c.cutFor(a)
-	case Release:
-		return c.releaseFree()
-	case Roll:
-		return c.roll()
-	case Snapshot:
-		return c.snapshot()
-	case Merge:
-		return c.merge()
-	}
-	return nil
 }
 
 // activate makes the store ready for the first append of this life. It also removes the files of dropped packs that

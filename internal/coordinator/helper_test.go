@@ -136,7 +136,11 @@ func (s *store) journalEvent(e journal.Event) {
 	s.note(fmt.Sprintf("%s %d", eventNames[e.Kind], e.File))
 }
 
-var actionNames = [kinds]string{"sleep", "activate", "prepare", "seal", "retain", "recycle", "drop", "remove", "release", "evict", "cut", "roll", "snapshot", "merge"}
+var actionNames = [kinds]string{
+	Sleep: "sleep", Activate: "activate", Prepare: "prepare", Seal: "seal", Retain: "retain", Recycle: "recycle",
+	Drop: "drop", Remove: "remove", Release: "release", Evict: "evict", Cut: "cut", Roll: "roll", Snapshot: "snapshot",
+	Merge: "merge",
+}
 
 func (s *store) event(e Event) {
 	if e.Err != nil {

@@ -12,23 +12,29 @@ type Action struct {
 // ActionKind names an Action.
 type ActionKind = sched.ActionKind
 
-// The kinds of action.
+// The kinds of action, each with the reason for it. Package sched has those whose results the mover reads.
 const (
 	Sleep    = sched.Sleep
 	Activate = sched.Activate
 	Prepare  = sched.Prepare
 	Seal     = sched.Seal
-	Retain   = sched.Retain
-	Recycle  = sched.Recycle
-	Drop     = sched.Drop
-	Remove   = sched.Remove
-	Release  = sched.Release
-	Evict    = sched.Evict
 	Cut      = sched.Cut
-	Roll     = sched.Roll
-	Snapshot = sched.Snapshot
-	Merge    = sched.Merge
-	kinds    = sched.ActionKinds
+	Evict    = sched.Evict
+)
+
+// The other kinds of action.
+const (
+	Retain   = sched.Evict + 1 + iota // streams may hold more than their limits allow
+	Recycle                           // a file has no live records, or they are in a pack too and room is short
+	Drop                              // a pack holds nothing that is needed
+	Remove                            // a merged pack has replaced a pack, which has no readers left
+	Release                           // the files that are kept for appends are to be removed
+	Roll                              // only ending the open file can free room
+	Snapshot                          // many decisions follow the last snapshot, or a dead file waits for a new one
+	Merge                             // packs have become many and small, or half of one is dead
+	kinds                             // the number of kinds
+
+	_ = sched.MostActionKinds - kinds // does not compile if the status has no space for a kind
 )
 
 // State is all that the next action depends on.

@@ -8,56 +8,12 @@ import (
 	"github.com/aof2/aof/internal/sched"
 )
 
-// state gathers the input for a worker's plan. seen is the journal's count of changes. For the keeper it also gathers
-// the work of other workers, because the keeper has to know whether that work may free room.
-//
-// The catalog and the scheduling state are read in one critical section. Whether there is room may need a system call,
-// so it is asked outside: before, for a pack to be hydrated, and afterwards for the file or merge that was chosen.
-func (c *Coordinator) state(does set, seen uint64) State {
-	wants := c.cfg.Journal.Supply.Wants()
-	s := State{WantsActivation: wants.Activate, WantsFile: wants.Prepare, Decides: wants.Decides, Rolling: wants.Rolling}
-	keeps := does.has(Recycle)
-	halted := wants.Tidying && !keeps || c.cfg.Journal.Err() != nil // the keeper is tidying, or the journal has failed
-	decides := wants.Active && !halted
-	wanted := c.sched.Status().Wants.Size
-	short := keeps && decides && wanted > 0 && c.mover.Fits(wanted) != nil
-	c.sched.Update(func(cat *catalog.Catalog, st *sched.State) {
-		if s.Failed, s.Blocked = failures(st, seen); keeps {
-			s.ToRemove, c.nextUnread = unread(st) // even if no more decisions are accepted
-			s.Held = holdsRoom(cat, st)
-		}
-		if !halted && (keeps || does.has(Retain)) {
-			s.Due = c.retention.Due(cat, wants.Active)
-		}
-		if decides {
-			c.gatherFiles(cat, st, &s, does)
-		}
-		if decides && keeps {
-			c.gatherCatalog(cat, st, &s, short)
-			c.gatherWorkers(st, &s, seen)
-		}
-	})
-	if !halted && does.has(Retain) {
-		c.overdue = s.Due
-	}
-	if decides && keeps {
-		s.Pressed = s.Packed != 0 && (s.Pressed || c.cfg.Journal.Room.Pressed(s.Spare))
-		c.skipUnconfirmed(&s)
-	}
-	if decides && does.has(Merge) {
-		c.addMerge(&s, seen)
-	} else if !halted && does.has(Merge) {
-		c.rouseForRipe()
-	}
-	return s
-}
-
 // gatherFiles gathers the files to seal, and for the workers that need them the files and packs to cut or recycle.
 func (c *Coordinator) gatherFiles(cat *catalog.Catalog, st *sched.State, s *State, does set) {
 	if f := c.cfg.Journal.Sealer.Rolled(); f != nil {
 		s.Rolled = f.ID
 	}
-	if does&^(1<<Seal|1<<Retain) == 0 {
+	if !does.has(Recycle) && !does.has(Cut) && !does.has(Merge) {
 		return
 	}
 	c.files(cat, st, s)

@@ -28,16 +28,6 @@ type worker struct {
 	does set
 }
 
-// workers lists all workers. The keeper does only short actions, so that appends never wait for the long actions of the
-// others. It prepares files and removes copies that are not needed.
-var workers = []worker{
-	{byKeeper, 1<<Activate | 1<<Prepare | 1<<Recycle | 1<<Drop | 1<<Remove | 1<<Release | 1<<Evict | 1<<Roll | 1<<Snapshot},
-	{bySealer, 1 << Seal},
-	{byCutter, 1 << Cut},
-	{byMerger, 1 << Merge},
-	{byRetainer, 1 << Retain},
-}
-
 // work runs a worker until the coordinator stops.
 func (c *Coordinator) work(w *worker) {
 	sched.Work(c.stop, func() { c.yield(w.name) }, func() sched.Next {
@@ -133,6 +123,9 @@ func (c *Coordinator) looksAt(w *worker) time.Time {
 			return pace.Earliest(c.rested, after(in))
 		}
 	case byMerger:
+		if c.cfg.Journal.Err() != nil { // it plans nothing any more, so a deadline that has passed would stay
+			break
+		}
 		return pace.Earliest(c.merging.until, after(c.retention.SleepUntil(c.leftovers.next)))
 	case byRetainer:
 		in = c.retention.Sleep(c.overdue)

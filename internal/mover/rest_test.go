@@ -106,7 +106,7 @@ func TestTheOwnerRestsIfItLeadsAlready(t *testing.T) {
 	})
 }
 
-func TestAGoalIsReachedIfLeadComesDuringTheClaim(t *testing.T) {
+func TestACheckpointIsWrittenIfItIsRequestedDuringTheClaim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bucket, head := objecttest.NewMemory(), make(chan struct{})
 		bucket.Watch(func(r objecttest.Request, _ objecttest.Moment) {
@@ -130,7 +130,7 @@ func TestAGoalIsReachedIfLeadComesDuringTheClaim(t *testing.T) {
 }
 
 // Began does not wake the owner. If it were owed, a caller would wait for a ship that nobody begins.
-func TestALateLeadDoesNotOweTheNextDecision(t *testing.T) {
+func TestALateRequestForAClaimDoesNotCoverTheNextDecision(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := livestore.Open(t, memfs.New(1), livestore.Options{Bucket: objecttest.NewMemory()})
 		s.Create("s")

@@ -3,23 +3,16 @@ package sched
 // ActionKind is a kind of job on the local disk. The coordinator does these jobs.
 type ActionKind uint8
 
-// The kinds of action, each with the reason for it.
+// The kinds of action whose results the mover reads, each with the reason for it. The coordinator defines the others.
 const (
-	Sleep       ActionKind = iota // do nothing until something changes
-	Activate                      // the first append of this life waits
-	Prepare                       // appends will soon need another file
-	Seal                          // a file is complete
-	Retain                        // streams may hold more than their limits allow
-	Recycle                       // a file has no live records, or they are in a pack too and room is short
-	Drop                          // a pack holds nothing that is needed
-	Remove                        // a merged pack has replaced a pack, which has no readers left
-	Release                       // the files that are kept for appends are to be removed
-	Evict                         // a pack is in the bucket too, and its room is needed for another
-	Cut                           // a sealed file is in no pack yet, or its pack has no intact copy
-	Roll                          // only ending the open file can free room
-	Snapshot                      // many decisions follow the last snapshot, or a dead file waits for a new one
-	Merge                         // packs have become many and small, or half of one is dead
-	ActionKinds                   // the number of kinds
+	Sleep    ActionKind = iota // do nothing until something changes
+	Activate                   // the first append of this life waits
+	Prepare                    // appends will soon need another file
+	Seal                       // a file is complete
+	Cut                        // a sealed file is in no pack yet, or its pack has no intact copy
+	Evict                      // a pack is in the bucket too, and its room is needed for another
+
+	MostActionKinds ActionKind = 16 // for which Status has space
 )
 
 // MoveKind is a kind of job on the bucket. The mover does these jobs.

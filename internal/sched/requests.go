@@ -41,6 +41,7 @@ func (c Checkpoint) With(other Checkpoint) Checkpoint {
 func (c Checkpoint) Pending(s *Status) bool { return c.Upto > s.Shipped || c.Claim && !s.Wrote }
 
 // demand summarises the state from which the mover's workers derive their jobs. They are woken whenever it changes.
+// Evictions, Forgets and Repair are for the coordinator, and First only orders jobs that are due anyway.
 type demand struct {
 	checkpoint                Checkpoint
 	renews                    uint64

@@ -39,8 +39,8 @@ func New(l *ledger.Ledger) *Scheduler {
 	return s
 }
 
-// Update calls f under the ledger's lock, and then publishes the status. If f has changed a request, Update wakes the
-// mover's workers. f must not keep its arguments.
+// Update calls f under the ledger's lock, and then publishes the status. If f has changed a request that demand lists,
+// Update wakes the mover's workers. f must not keep its arguments.
 func (s *Scheduler) Update(f func(*catalog.Catalog, *State)) {
 	s.ledger.Read(func(c *catalog.Catalog) {
 		f(c, &s.state)

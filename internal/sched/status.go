@@ -13,7 +13,7 @@ import (
 // Status is the part of State that can be read without the lock. Published copies share its maps, so the methods below
 // replace these maps instead of changing them.
 type Status struct {
-	Actions  [ActionKinds]Result // of the last action of each kind
+	Actions  [MostActionKinds]Result // of the last action of each kind
 	Moves    MoveErrors
 	Troubles [MoveKinds]Trouble // like Moves, but kept while the move is retried
 	Flush    Trouble            // of the last upload of the journal tail

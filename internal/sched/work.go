@@ -16,7 +16,8 @@ type Next struct {
 	wakes int
 }
 
-// On makes the worker plan again when ch is closed. A nil channel never is.
+// On makes the worker plan again when ch is closed. A nil channel never is. On and After may be called five times in
+// all, because wait has a case for each.
 func (n *Next) On(ch <-chan struct{}) {
 	n.wake[n.wakes] = ch
 	n.wakes++
