@@ -39,36 +39,55 @@ func (d *Delivery) Append(stream string, records ...Entry) {
 // delivered again. Records that handle appends with Delivery.Append are stored exactly once. If handle returns an error
 // or panics, its appends are discarded, and it is called again after a pause: see ConsumerOptions.MaxAttempts.
 //
-// Several processes may call Consume with one name. One is active, and the others wait to take over. If the active one
-// is replaced, the context of its handler ends, and it can commit nothing more.
+// Several processes may call Consume with one name. One is active, and its options apply. The others wait to take over.
+// If the active one is replaced, it can commit nothing more. The context of its handler ends then, and also when the
+// store has been out of reach for ConsumerOptions.Timeout.
 //
 // The errors are the context's, and those of [Store.SetConsumer], [Store.Fetch] and [Store.Commit] that a retry cannot
 // remove.
 func Consume(
 	ctx context.Context, log Log, name string, o ConsumerOptions, handle func(context.Context, *Delivery) error,
 ) error {
-	c := &consuming{log: log, o: o, handle: handle, session: Session{Consumer: name, ID: rand.Text(), Timeout: o.Timeout}}
-	set := func() error { return log.SetConsumer(ctx, name, o) }
-	if err := c.patiently(ctx, set); err != nil {
+	if err := o.Check(name); err != nil {
 		return err
 	}
+	c := &consuming{log: log, o: o, handle: handle}
+	c.session = Session{Consumer: name, ID: rand.Text(), Timeout: o.Timeout, Wait: fetchWait, Options: o.digest()}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		_ = log.Leave(ctx, c.session) // otherwise a standby waits for the timeout
 	}()
 	for first := true; ; first = false {
-		gaps := c.batch.Gaps
-		err := c.patiently(ctx, func() (err error) { c.batch, err = log.Fetch(ctx, c.session); return err })
-		if err != nil {
+		if err := c.fetch(ctx, first); err != nil {
 			return err
+		} else if c.batch.From == c.batch.To {
+			continue
 		}
-		if !first && c.batch.Gaps > gaps {
+		if c.batch.Gaps > 0 {
 			c.report(fmt.Errorf("%w: records were removed before they were handled", ErrTrimmed))
 		}
 		if err := c.handleBatch(ctx); ctx.Err() != nil {
 			return ctxerr.Error(ctx)
 		} else if err != nil && (!errors.Is(err, ErrReplaced) || errors.As(err, new(*finalError))) {
+			return err
+		}
+	}
+}
+
+// fetch gets the next batch, which may be empty. The first call creates the consumer if necessary. Only the active
+// process stores its options, so that a standby with an older filter makes it skip nothing.
+func (c *consuming) fetch(ctx context.Context, first bool) error {
+	for ; ; first = false {
+		err := c.patiently(ctx, func(ctx context.Context) (err error) {
+			c.batch, err = c.log.Fetch(ctx, c.session)
+			return err
+		})
+		if !errors.Is(err, ErrMismatch) && (!first || !errors.Is(err, ErrNotFound)) {
+			return err
+		}
+		err = c.patiently(ctx, func(ctx context.Context) error { return c.log.SetConsumer(ctx, c.session.Consumer, c.o) })
+		if err != nil {
 			return err
 		}
 	}
@@ -92,6 +111,13 @@ type output struct {
 	parts []Part
 }
 
+const (
+	fetchWait = 10 * time.Second // for a record, after which Consume fetches again
+	callWait  = 2 * time.Minute  // after which a call is repeated, because a proxy may have swallowed it
+)
+
+var errCallUnanswered = fmt.Errorf("%w: no response within %v", ErrUnavailable, callWait)
+
 // A commit follows after this time in the handler, or this many bytes of appends.
 const (
 	commitEvery = 100 * time.Millisecond
@@ -107,9 +133,15 @@ func (c *consuming) report(err error) {
 }
 
 // patiently repeats a call, which must be safe to repeat, until it succeeds or fails permanently.
-func (c *consuming) patiently(ctx context.Context, call func() error) error {
+func (c *consuming) patiently(ctx context.Context, call func(context.Context) error) error {
 	for pause := (backoff{next: 100 * time.Millisecond, most: 10 * time.Second}); ; {
-		err := call()
+		attempt, cancel := context.WithCancel(ctx)
+		limit := time.AfterFunc(callWait, cancel) // with a deadline, a client would not report a wrong address
+		err := call(attempt)
+		if !limit.Stop() && errors.Is(err, context.Canceled) && ctx.Err() == nil {
+			err = errCallUnanswered
+		}
+		cancel()
 		final := slices.ContainsFunc([]error{ErrClosed, ErrReadOnly, ErrFenced, ErrTooMany}, func(e error) bool {
 			return errors.Is(err, e)
 		})
@@ -122,23 +154,31 @@ func (c *consuming) patiently(ctx context.Context, call func() error) error {
 	}
 }
 
-// keepAlive keeps the session active until stop is called. The context ends if the session is replaced meanwhile.
+// keepAlive keeps the session active until stop is called, even if the handler outlasts ctx. The context that it
+// returns also ends once another session may be active.
 func (c *consuming) keepAlive(ctx context.Context) (_ context.Context, stop func()) {
+	beats, stopBeats := context.WithCancel(context.WithoutCancel(ctx))
 	ctx, cancel := context.WithCancel(ctx)
+	timeout := c.session.timeout()
+	expiry := time.AfterFunc(timeout, cancel)
 	var beating sync.WaitGroup
 	beating.Go(func() {
-		for tick := time.Tick(c.session.timeout() / 3); ctx.Err() == nil; {
+		for tick := time.Tick(timeout / 3); ; {
 			select {
-			case <-ctx.Done():
+			case <-beats.Done():
+				return
 			case <-tick:
-				err := c.log.KeepAlive(ctx, c.session)
-				if errors.Is(err, ErrReplaced) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrClosed) {
-					cancel()
-				}
+			}
+			beat, done := context.WithTimeout(beats, timeout/2)
+			err := c.log.KeepAlive(beat, c.session)
+			if done(); err == nil {
+				expiry.Reset(timeout)
+			} else if errors.Is(err, ErrReplaced) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrClosed) {
+				cancel()
 			}
 		}
 	})
-	return ctx, func() { cancel(); beating.Wait() }
+	return ctx, func() { stopBeats(); beating.Wait(); expiry.Stop(); cancel() }
 }
 
 // handleBatch handles and commits the fetched records.
@@ -164,7 +204,7 @@ func (c *consuming) handleBatch(outer context.Context) error {
 			continue
 		}
 		if attempts++; attempts == 1 {
-			pause = backoff{next: 100 * time.Millisecond, most: 30 * time.Second}
+			pause = backoff{next: time.Second, most: time.Minute}
 		}
 		rec := &c.batch.Records[c.committed]
 		described := fmt.Errorf("record %d of stream %q, attempt %d: %w", rec.Seq, rec.Stream, attempts, failure)
@@ -270,13 +310,12 @@ func (c *consuming) send(ctx context.Context, outputs []output, upto int) error 
 			}
 		}
 	}
-	call := func() error { _, err := c.log.Commit(ctx, commit); return err }
+	call := func(ctx context.Context) error { _, err := c.log.Commit(ctx, commit); return err }
 	err := c.patiently(ctx, call)
 	if err != nil && ctx.Err() != nil {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
-		err = call()
+		err = call(last)
 	}
 	if err == nil {
 		b.From, c.committed = commit.Progress.To, upto

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/aof2/aof/internal/catalog"
 )
 
@@ -25,7 +27,7 @@ const (
 // ConsumerOptions configure a consumer. The zero value receives all records of all streams, from the beginning.
 type ConsumerOptions struct {
 	// Names and Types select the records, as in StoreReaderOptions. If they differ from those that are stored, they
-	// replace these and apply from the stored position on.
+	// replace these once the process is the active one, and apply from the stored position on.
 	Names []string
 	Types TypeSet
 	// Start is where a new consumer begins. It is ignored if the consumer exists.
@@ -43,8 +45,9 @@ type ConsumerOptions struct {
 
 	// The other fields are only for Consume, and are not stored.
 
-	// MaxAttempts is how often the handler is called for a record; 0 means until it succeeds. After that, the record
-	// goes to DeadLetter. Without a DeadLetter, Consume returns the handler's error, and the record stays unhandled.
+	// MaxAttempts is how often the handler is called for a record; 0 means until it succeeds. The pauses double from
+	// about a second to a minute. After that, the record goes to DeadLetter. Without a DeadLetter, Consume returns the
+	// handler's error, and the record stays unhandled.
 	MaxAttempts int
 	// DeadLetter is the stream that gets a copy of such a record, with the headers aof-consumer, aof-stream, aof-seq
 	// and aof-error. If that copy is too large, it has only these headers and aof-omitted.
@@ -121,6 +124,13 @@ func (o *ConsumerOptions) Check(name string) error {
 	return cmp.Or(checkConsumerName(name), o.Types.Check(), o.Start.check(), checkTimeout(o.Timeout))
 }
 
+// digest returns a hash of the options that are stored. It is never 0.
+func (o *ConsumerOptions) digest() uint64 {
+	set := func(s []string) []string { return slices.Compact(slices.Sorted(slices.Values(s))) }
+	return xxhash.Sum64(fmt.Appendf(nil, "%t %q %q %t %t %t %t", o.Names == nil, set(o.Names), set(o.Types.List()),
+		o.InBucket == nil, o.InBucket != nil && *o.InBucket, o.Hold, o.AcceptGaps)) | 1
+}
+
 // checkOutput refuses a stream to which a consumer may not append.
 func checkOutput(names []string, consumer, stream string) error {
 	if catalog.Selects(names, stream) {
@@ -143,6 +153,9 @@ func (s *writer) startAt(ctx context.Context, start Start) (Position, error) {
 	if start.End {
 		return end, nil
 	}
+	if start.Time.After(s.opts.Now().Add(time.Minute)) { // clocks differ a little
+		return Position{}, invalidf("a consumer cannot start at %v, which is in the future", start.Time)
+	}
 	if p := start.After; p != (Position{}) && p.Store != end.Store {
 		return Position{}, fmt.Errorf("%w: the position is from another store", ErrDiverged)
 	}
@@ -164,9 +177,10 @@ func (s *writer) startAt(ctx context.Context, start Start) (Position, error) {
 	}
 }
 
-// SetConsumer creates a consumer, or changes the filter and the settings of the existing one. [Consume] calls it. Call
-// it yourself to have a consumer hold back retention, or begin at the end, before its process first runs. It returns
-// ErrTooMany beyond MaxConsumers, and ErrDiverged if Start.After is not a position of this store.
+// SetConsumer creates a consumer, or changes the filter and the settings of the existing one. Call it to have a
+// consumer hold back retention, or begin at the end, before its process first runs. An active [Consume] restores its
+// own options. SetConsumer returns ErrTooMany beyond MaxConsumers, and ErrDiverged if Start.After is not a position of
+// this store.
 func (s *Store) SetConsumer(ctx context.Context, name string, o ConsumerOptions) error {
 	if err := o.Check(name); err != nil {
 		return err
@@ -178,6 +192,7 @@ func (s *Store) SetConsumer(ctx context.Context, name string, o ConsumerOptions)
 	d := &definition{
 		Names: catalog.Conceal(o.Names, wr.end().Store), Types: o.Types.List(),
 		InBucket: *cmp.Or(o.InBucket, new(wr.opts.Lease > 0)), Hold: o.Hold, AcceptGaps: o.AcceptGaps,
+		Digest: wr.consumers.salted(o.digest()),
 	}
 	if d.InBucket && wr.uploads == nil {
 		return errNoBucket("InBucket")

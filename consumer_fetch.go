@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/aof2/aof/internal/ctxerr"
@@ -25,6 +26,9 @@ type Session struct {
 	Timeout time.Duration
 	// Wait limits how long Fetch waits for its turn and for a new record; 0 means until the context ends.
 	Wait time.Duration
+	// Options is set by Consume, to a hash of its options. Unless it is 0, the active session gets ErrMismatch if the
+	// consumer has others.
+	Options uint64
 }
 
 // Fetched is the next records of a consumer.
@@ -33,7 +37,7 @@ type Fetched struct {
 	From, To Position       // the stored position and the next; if they differ, commit To even without records
 	Standby  bool           // another session is active, and the other fields are zero
 	More     bool           // further records are waiting
-	Gaps     uint64         // as in ConsumerInfo
+	Gaps     uint64         // how often the consumer has missed records since its last commit
 }
 
 // Progress moves the position of a consumer as part of a Commit. The commit fails with ErrReplaced unless the session
@@ -57,6 +61,8 @@ type session struct {
 	timeout  time.Duration
 	until    time.Time // when a standby may take over, unless a fetch is in progress
 	fetching int
+	left     atomic.Bool // Leave has ended it
+	gaps     uint64      // that the last fetch has reported
 
 	// A reader is kept between fetches, because opening one searches each stream.
 	reader *StoreReader
@@ -81,6 +87,16 @@ func (sn *Session) check() error {
 func (sn *Session) timeout() time.Duration { return cmp.Or(sn.Timeout, DefaultSessionTimeout) }
 
 func (s *session) live() bool { return s != nil && (s.fetching > 0 || time.Now().Before(s.until)) }
+
+func (s *session) keepAlive() { s.until = time.Now().Add(s.timeout) }
+
+// renewed returns a session that continues s without its reader. s may be nil.
+func (s *session) renewed() *session {
+	if s == nil {
+		return nil
+	}
+	return &session{id: s.id, timeout: s.timeout, until: time.Now().Add(s.timeout)}
+}
 
 // takeReader returns the session's reader, or nil, and leaves the session without one.
 func (s *session) takeReader() (r *StoreReader) {
@@ -143,10 +159,6 @@ func (cs *consumers) onSession(sn Session, do func(*consumerEntry)) error {
 	return nil
 }
 
-func (cs *consumers) keepAlive(sn Session) error {
-	return cs.onSession(sn, func(e *consumerEntry) { e.session.until = time.Now().Add(e.session.timeout) })
-}
-
 // loadedConsumers returns the leader's table of consumers.
 func loadedConsumers(ctx context.Context, s *Store) (*consumers, error) {
 	wr, err := s.leader(ctx)
@@ -163,7 +175,7 @@ func (s *Store) KeepAlive(ctx context.Context, sn Session) error {
 	if err != nil {
 		return err
 	}
-	return cs.keepAlive(sn)
+	return cs.onSession(sn, func(e *consumerEntry) { e.session.keepAlive() })
 }
 
 // Leave ends a session, so that a standby takes over at once. It returns ErrReplaced if the session is not active.
@@ -172,7 +184,7 @@ func (s *Store) Leave(ctx context.Context, sn Session) error {
 	if err != nil {
 		return err
 	}
-	return cs.onSession(sn, func(e *consumerEntry) { e.replace(nil) })
+	return cs.onSession(sn, func(e *consumerEntry) { e.session.left.Store(true); e.replace(nil) })
 }
 
 // Fetch returns the records after a consumer's stored position: up to a thousand, or about 1 MiB. It waits while
@@ -203,6 +215,9 @@ func (s *Store) Fetch(ctx context.Context, sn Session) (Fetched, error) {
 			return Fetched{}, err
 		}
 		defer f.end()
+		if sn.Options != 0 && cs.salted(sn.Options) != f.Digest {
+			return Fetched{}, fmt.Errorf("%w: consumer %q has other options", ErrMismatch, f.name)
+		}
 		return f.fetch(ctx, idle)
 	})
 }
@@ -216,6 +231,7 @@ type fetching struct {
 	changed <-chan struct{}
 	reader  *StoreReader
 	got     Fetched
+	passed  uint64 // up to this position, the reader has seen only records of other types
 }
 
 // errFetchAgain makes Fetch begin again at once.
@@ -259,7 +275,7 @@ func (f *fetching) end() {
 	cs, s := f.cs, f.session
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	s.fetching--
+	s.fetching, s.gaps = s.fetching-1, f.got.Gaps
 	if s.until = time.Now().Add(s.timeout); f.reader == nil || f.entry.session != s {
 		closeReader(f.reader)
 		return
@@ -292,7 +308,7 @@ func (f *fetching) fetch(ctx, idle context.Context) (_ Fetched, err error) {
 		}
 		return Fetched{}, err
 	}
-	f.got.To, f.got.Gaps = f.reader.Position(), f.cs.get(f.name).Gaps
+	f.got.To, f.got.Gaps = f.reader.Position(), f.cs.get(f.name).NewGaps
 	times := make([]unhandled, len(f.got.Records))
 	for i := range times {
 		times[i] = unhandled{f.got.Records[i].Place, f.got.Records[i].Time}
@@ -355,6 +371,9 @@ func (f *fetching) await(ctx context.Context, b *WouldBlockError, timer <-chan t
 	case <-b.Ready():
 		return true, nil
 	case <-f.changed:
+		if f.session.left.Load() { // a server may not have noticed yet that the process has cancelled this fetch
+			return false, fmt.Errorf("%w: it has left consumer %q", ErrReplaced, f.name)
+		}
 		return false, errFetchAgain
 	case <-ctx.Done():
 	case <-timer:
@@ -364,7 +383,12 @@ func (f *fetching) await(ctx context.Context, b *WouldBlockError, timer <-chan t
 
 // checkTrims returns ErrTrimmed if the consumer has lost records. With AcceptGaps, it counts the gap instead.
 func (f *fetching) checkTrims() error {
-	err := f.cs.trimmed(f.consumer)
+	c := f.consumer
+	c.Position.Place = max(c.Position.Place, f.passed)
+	err := f.cs.trimmed(c)
+	if err == nil && len(f.got.Records) == 0 {
+		f.passed = f.reader.Position().Place
+	}
 	if err == nil || !f.AcceptGaps {
 		return err
 	}

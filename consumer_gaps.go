@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sort"
+	"sync"
 	"time"
 
 	"github.com/aof2/aof/internal/catalog"
@@ -119,12 +120,27 @@ func (cs *consumers) trimPlace(ctx context.Context, ordinal uint32, last uint64)
 	}
 }
 
+// noteUploaded moves each hold to the position that the bucket has. Without uploads, that is the consumer's own.
+func (cs *consumers) noteUploaded() {
+	safe := uint64(math.MaxUint64)
+	if s := cs.table.find(); s != nil && cs.store != nil && cs.store.mover != nil && !cs.opts.HotOnly {
+		safe = cs.store.mover.NewestInBucket(s.lane.Ordinal)
+	}
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for _, e := range cs.byName {
+		for ; len(e.moves) > 0 && e.moves[0].seq <= safe; e.moves = e.moves[1:] {
+			e.uploaded = min(e.moves[0].place, e.Position.Place)
+		}
+	}
+}
+
 // holds reports whether a consumer holds the record of a stream at a position, or may do so.
 func (cs *consumers) holds(stream string, place uint64) bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, e := range cs.byName {
-		if e.definition != nil && e.Hold && e.Position.Place < place && e.selects(stream) {
+		if e.definition != nil && e.Hold && e.uploaded < place && e.selects(stream) {
 			return true
 		}
 	}
@@ -146,6 +162,7 @@ func (cs *consumers) Holds(full bool) func(ordinal uint32, last uint64) bool {
 		return nil
 	}
 	away := false // one failed request is enough for a plan
+	var noted sync.Once
 	return func(ordinal uint32, last uint64) bool {
 		ctx, cancel := cs.background()
 		defer cancel()
@@ -154,6 +171,7 @@ func (cs *consumers) Holds(full bool) func(ordinal uint32, last uint64) bool {
 		}
 		b, err := cs.placeFor(ctx, recordID{ordinal, last})
 		away = away || ctx.Err() != nil || errors.Is(err, ErrUnavailable)
+		noted.Do(cs.noteUploaded) // after the table has been loaded
 		switch {
 		case cs.store != nil && cs.store.leading != nil && !cs.ordered.Load() && cs.table.loaded.Load():
 			return true // the files of senders' holds are about to be written
@@ -195,13 +213,24 @@ func (cs *consumers) trimmed(c consumer) (err error) {
 // the consumers that had not handled them all.
 func (cs *consumers) losing(ctx context.Context, ordinal uint32, last uint64) (report func()) {
 	l := cs.journal.Lane(ordinal)
-	if cs.table.find() == nil || ordinal == 0 || l == nil || min(last, l.Durable()) < l.First() {
+	if cs.table.find() == nil || ordinal == 0 || l == nil || cs.table.load(ctx) != nil {
 		return func() {}
 	}
-	b, _ := cs.placeFor(ctx, recordID{ordinal, min(last, l.Durable())})
+	var b placeBounds
+	if min(last, l.Durable()) >= l.First() {
+		b, _ = cs.placeFor(ctx, recordID{ordinal, min(last, l.Durable())})
+	}
+	stopped := map[string]bool{} // by a trim, whose mark goes with the stream
+	for _, c := range cs.all() {
+		cs.ledger.Read(func(cat *catalog.Catalog) {
+			for s := range cat.TrimmedAfter(c.Position.Place, c.Since) {
+				stopped[c.name] = stopped[c.name] || last == math.MaxUint64 && s.Ordinal == ordinal && c.selects(s.Name)
+			}
+		})
+	}
 	return func() {
 		for _, c := range cs.all() {
-			if c.Position.Place < b.most && c.selects(b.stream.Name) {
+			if stopped[c.name] || c.Position.Place < b.most && c.selects(b.stream.Name) {
 				// If the store is full, only the event reports the gap.
 				_, _ = cs.noteGap(c.name, false, fmt.Errorf("records of stream %d were deleted or erased", ordinal))
 			}
@@ -217,7 +246,7 @@ func (cs *consumers) noteGap(name string, accepts bool, why error) (seq uint64, 
 		if c.definition == nil {
 			return nil, errNoConsumer(name)
 		}
-		if c.Gaps++; accepts {
+		if c.Gaps, c.NewGaps = c.Gaps+1, c.NewGaps+1; accepts {
 			c.Since = cs.restart(c.Position, 0).Since
 		}
 		return &consumerItem{Name: name, Progress: &c.progress}, nil

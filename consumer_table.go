@@ -2,10 +2,11 @@ package aof
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,12 +36,17 @@ type definition struct {
 	InBucket   bool     `json:"in_bucket,omitempty"`
 	Hold       bool     `json:"hold,omitempty"`
 	AcceptGaps bool     `json:"accept_gaps,omitempty"`
+	Digest     uint64   `json:"digest"` // of the ConsumerOptions, salted
+}
+
+// salted returns the stored form of a ConsumerOptions.digest, which depends on the names of streams.
+func (cs *consumers) salted(digest uint64) uint64 {
+	sum := sha256.Sum256(fmt.Append(nil, cs.journal.Store(), digest))
+	return binary.LittleEndian.Uint64(sum[:])
 }
 
 func (d *definition) equal(e *definition) bool {
-	same := func(a, b []string) bool { return slices.Equal(a, b) && (a == nil) == (b == nil) }
-	return same(d.Names, e.Names) && same(d.Types, e.Types) &&
-		d.InBucket == e.InBucket && d.Hold == e.Hold && d.AcceptGaps == e.AcceptGaps
+	return d.Digest == e.Digest && d.InBucket == e.InBucket
 }
 
 func (d *definition) types() TypeSet {
@@ -59,6 +65,7 @@ type progress struct {
 	Position Position `json:"position"`
 	Since    uint64   `json:"since"` // trims up to this decision are no loss: see catalog.TrimmedAfter
 	Gaps     uint64   `json:"gaps,omitempty"`
+	NewGaps  uint64   `json:"new_gaps,omitempty"` // those of Gaps that no commit has acknowledged
 	MovedMs  int64    `json:"moved"`
 }
 
@@ -80,7 +87,15 @@ type consumerEntry struct {
 	session   *session    // nil if no process runs the consumer
 	unhandled []unhandled // the first records after the position, if they are known
 	changed   mark.Mark   // advances when a waiting fetch has to begin again
+
+	// A bucket can learn of a trim before it has an earlier commit. A hold therefore ends at the position that the bucket
+	// has, or a failover could keep the trim and roll the consumer back.
+	uploaded uint64 // that position
+	moves    []move // the oldest and the newest that are not known to be in the bucket
 }
+
+// move is a position, and the record of the table that has it.
+type move struct{ seq, place uint64 }
 
 // unhandled is a record that was fetched.
 type unhandled struct {
@@ -127,7 +142,7 @@ func (cs *consumers) reset() {
 	cs.byName, cs.senders = map[string]*consumerEntry{}, map[string]unsent.Stored{}
 }
 
-func (cs *consumers) apply(r stateRecord, _ uint64) {
+func (cs *consumers) apply(r stateRecord, seq uint64) {
 	var it consumerItem
 	_ = json.Unmarshal(r.data, &it) // it has been checked, or was encoded here
 	cs.mu.Lock()
@@ -146,12 +161,14 @@ func (cs *consumers) apply(r stateRecord, _ uint64) {
 			e.unhandled = nil // some of them may be gone
 		}
 		e.progress = *it.Progress
+		e.uploaded = min(e.uploaded, e.Position.Place)
+		e.moves = append(e.moves[:min(len(e.moves), 1)], move{seq, e.Position.Place})
 	}
-	redefined := it.Definition != nil && (e.definition == nil || !e.equal(it.Definition))
-	if redefined {
-		e.definition = it.Definition
+	if it.Definition != nil && (e.definition == nil || !e.equal(it.Definition)) {
+		e.definition, e.unhandled = it.Definition, nil
+		e.replace(e.session.renewed()) // otherwise two processes could take turns at applying their options
 	}
-	if redefined || it.Reset || it.Deleted {
+	if it.Reset || it.Deleted {
 		e.unhandled = nil
 		e.replace(nil)
 	}
@@ -261,16 +278,19 @@ func (cs *consumers) changeExisting(ctx context.Context, name string, build func
 func (m *committing) guardByProgress() error {
 	cs, p := m.store.consumers, m.asked.Progress
 	end, lives := m.store.end(), epochs{ledger: cs.ledger}
-	switch {
-	case p.To.Store != end.Store || p.To.Place > cs.journal.Order.Placed() || lives.strange(p.To.Record.Epoch, p.To.Place):
-		return fmt.Errorf("%w: the position %s is not one of this store", ErrDiverged, p.To)
-	case p.To == p.From || p.To.Place < p.From.Place:
+	foreign := p.To.Store != end.Store || p.To.Place > cs.journal.Order.Placed() ||
+		lives.strange(p.To.Record.Epoch, p.To.Place)
+	if p.To == p.From || p.To.Place < p.From.Place {
 		return invalidf("the consumer's new position must be after its old one")
 	}
 	m.table = cs.table
 	m.guard = func(w *journal.Waiter) (t journal.Ticket, err error) {
-		if err := cs.keepAlive(p.Session); err != nil {
+		var told uint64
+		err = cs.onSession(p.Session, func(e *consumerEntry) { told = e.session.gaps; e.session.keepAlive() })
+		if err != nil { // also after a failover that has rolled To back, so that the process fetches again
 			return t, err
+		} else if foreign {
+			return t, fmt.Errorf("%w: the position %s is not one of this store", ErrDiverged, p.To)
 		}
 		c := cs.get(p.Session.Consumer)
 		if c.Position == p.To {
@@ -284,8 +304,12 @@ func (m *committing) guardByProgress() error {
 				return t, err
 			}
 		}
-		c.Position, c.MovedMs = p.To, cs.opts.Now().UnixMilli()
-		return cs.table.tryWrite(m, w, stateRecord{data: (&consumerItem{Name: c.name, Progress: &c.progress}).encode()})
+		c.Position, c.MovedMs, c.NewGaps = p.To, cs.opts.Now().UnixMilli(), c.NewGaps-min(c.NewGaps, told)
+		t, err = cs.table.tryWrite(m, w, stateRecord{data: (&consumerItem{Name: c.name, Progress: &c.progress}).encode()})
+		if err == nil && told > 0 {
+			_ = cs.onSession(p.Session, func(e *consumerEntry) { e.session.gaps = 0 }) // a later session has none
+		}
+		return t, err
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/aof2/aof"
 )
 
-// A consumer writes one invoice for each order, even if its process crashes. An order that fails twice goes to the
+// A consumer writes one invoice for each order, even if its process crashes. An order that fails goes to the
 // stream "dead".
 func ExampleConsume() {
 	store, orders, done := exampleStore()
@@ -21,7 +21,7 @@ func ExampleConsume() {
 
 	ended := make(chan error)
 	go func() {
-		o := aof.ConsumerOptions{Names: []string{"orders"}, MaxAttempts: 2, DeadLetter: "dead"}
+		o := aof.ConsumerOptions{Names: []string{"orders"}, MaxAttempts: 1, DeadLetter: "dead"}
 		err := aof.Consume(ctx, store, "billing", o, func(_ context.Context, d *aof.Delivery) error {
 			if len(d.Data) == 0 {
 				return errors.New("the order is empty")

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -37,7 +39,11 @@ func newDedup(s *writer) *dedup {
 		return nil
 	}
 	r.keys = newStateTable(s.readState, s.opts.Now, catalog.KeysStream, stateContents{
-		reset: func() { r.byKey = state.NewKeys(int(s.opts.MaxKeys), s.opts.KeyAge) }, check: check,
+		reset: func() {
+			r.byKey = state.NewKeys(int(s.opts.MaxKeys), s.opts.KeyAge)
+			r.byKey.AsWritten = s.opts.KeyAge == DefaultKeyAge // a maintenance command may not know the store's setting
+		},
+		check: check,
 		apply: func(rec stateRecord, seq uint64) { r.byKey.Apply(rec.data, seq, rec.age) },
 	})
 	r.clients = newStateTable(s.readState, s.opts.Now, catalog.ClientsStream, stateContents{
@@ -80,8 +86,13 @@ func (m *committing) contents() uint64 {
 		number(xxhash.Sum64String(m.asked.Append[i].Stream))
 		number(uint64(len(p.Records)))
 		for j, data := range p.Records {
+			e := m.asked.Append[i].Records[j]
+			if len(e.Headers) > 1 { // many JSON libraries do not keep the order
+				e.Headers = slices.Clone(e.Headers)
+				slices.SortFunc(e.Headers, func(a, b Header) int { return strings.Compare(a.Name, b.Name) })
+			}
 			number(xxhash.Sum64(data))
-			number(xxhash.Sum64(m.asked.Append[i].Records[j].attributes()))
+			number(xxhash.Sum64(e.attributes()))
 		}
 	}
 	return h.Sum64()

@@ -168,7 +168,8 @@ type Options struct {
 	// RetentionManual trims records beyond their limits only when RunRetention is called.
 	RetentionManual bool
 	// KeyAge is how long the store remembers an idempotency key; 0 means DefaultKeyAge. While the store is open, the
-	// monotonic clock measures this time. The time while it was closed is taken from Now.
+	// monotonic clock measures this time. The time while it was closed is taken from Now. With the default, keys
+	// that were stored under a longer KeyAge keep that.
 	KeyAge time.Duration
 	// MaxKeys limits the idempotency keys that are remembered at once; 0 means DefaultMaxKeys. Each takes about 150
 	// bytes of memory, and a commit counts as one key for every eight parts. At the limit, new keys are refused with

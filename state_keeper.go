@@ -2,6 +2,7 @@ package aof
 
 import (
 	"context"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -139,17 +140,27 @@ func (k *stateKeeper) compact(t *stateTable) {
 	t.NoteSafe(k.ctx, instance, last, func(before uint64) error { return s.trim(k.ctx, lane, before, nil) })
 }
 
-// slack returns the slack for a snapshot of a table. Without packs, one live record keeps a whole journal file from
-// being reused, so a small table is written again whenever a file with its records has been sealed.
+// slack returns the slack for a snapshot of a table. A single record keeps a whole pack, and without packs a whole
+// journal file. The table is written again at once if its records keep much more space than a snapshot takes, because
+// they could otherwise fill a small store, which could then not write the snapshot.
 func (k *stateKeeper) slack(t *stateTable) int {
-	const recordsPerMiB = 256 // for which a snapshot takes a small part of a journal file
-	s, sealed, size := k.store, false, 0
+	const recordBytes, packBytes, fewPacks = 400, 8 << 10, 4 // generous estimates
+	s, kept, size, sealed := k.store, int64(0), 0, uint64(0)
 	s.ledger.Read(func(c *catalog.Catalog) {
 		st, _ := c.ByName(t.name)
-		sealed = st.SealedNext > st.First
+		switch sealed = c.LastFile(); {
+		case !s.opts.HotOnly:
+			dead := sort.Search(len(st.Segments), func(i int) bool { return st.Segments[i].Last >= st.First })
+			kept = int64(len(st.Segments)-dead-fewPacks) * packBytes
+		case st.SealedNext > st.First:
+			kept = int64(sealed-min(sealed, t.freeUpTo)) * s.opts.HotFileSize
+		default:
+			t.freeUpTo = sealed
+		}
 	})
 	_ = t.locked(func() error { size = t.size(); return nil })
-	if s.opts.HotOnly && sealed && int64(size) <= max(16, s.opts.HotFileSize*recordsPerMiB>>20) {
+	if kept > 2*int64(size)*recordBytes {
+		t.freeUpTo = sealed
 		return -1
 	}
 	return stateSlack

@@ -42,6 +42,8 @@ type stateTable struct {
 	stream  atomic.Pointer[stateStream] // nil until the stream is known to exist
 	loaded  atomic.Bool
 	loading atomic.Pointer[fetch] // the load that a Try call has started
+
+	freeUpTo uint64 // the table needs no journal file up to this one; only the stateKeeper uses it
 }
 
 // stateStream is the stream of a stateTable.

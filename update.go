@@ -28,7 +28,8 @@ type UpdateOptions struct {
 
 // Update calls fn, and commits its appends on condition that no stream that it has read has changed. After a conflict
 // it calls fn again, until ctx ends, so fn must have no effects outside tx. If fn returns an error, nothing is appended
-// and Update returns that error. If fn appends nothing, the receipt has no parts.
+// and Update returns that error, unless fn may have seen its streams at different moments. If fn appends nothing, the
+// receipt has no parts.
 //
 // If the key has been used, Update returns the first receipt, with Repeated, and does not call fn. The other errors are
 // those of Log.Commit.
@@ -51,7 +52,7 @@ func Update(ctx context.Context, log Log, o UpdateOptions, fn func(tx *Tx) error
 		tx := &Tx{ctx: ctx, log: log, ends: map[string]Cursor{}}
 		err := fn(tx)
 		switch {
-		case tx.stale:
+		case tx.stale, (err != nil || len(tx.parts) == 0) && tx.torn():
 		case err != nil || tx.failed != nil || len(tx.parts) == 0:
 			if r, known, lookup := first(); known { // a concurrent repeat may be why fn has appended nothing
 				return r, lookup
@@ -232,6 +233,21 @@ func (tx *Tx) readRange(stream string, o ReaderOptions, to Seq) iter.Seq2[Record
 			yield(Record{}, fmt.Errorf("%w: stream %q has changed during the read", ErrStale, stream))
 		}
 	}
+}
+
+// torn reports whether the function may have seen streams at different moments. A commit's conditions reveal that, but
+// an error or an empty result has no commit. The streams are consistent if none has changed before the last was read.
+func (tx *Tx) torn() bool {
+	for i := 0; i < len(tx.conditions)-1 && tx.failed == nil; i++ {
+		stream := tx.conditions[i].Stream
+		end, err := tx.log.StreamEnd(tx.ctx, stream)
+		if err != nil && !errors.Is(err, ErrNotFound) {
+			tx.failed = err
+		} else if was := tx.ends[stream]; end != was && end.Seq+was.Seq > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // fail remembers the first error of a read, and returns err.

@@ -9,6 +9,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -119,6 +120,9 @@ func (c *Client) Fetch(ctx context.Context, sn aof.Session) (got aof.Fetched, er
 	query := url.Values{"session": {sn.ID}, "timeout": {cmp.Or(sn.Timeout, aof.DefaultSessionTimeout).String()}}
 	if sn.Wait != 0 {
 		query.Set("wait", sn.Wait.String())
+	}
+	if sn.Options != 0 {
+		query.Set("options", strconv.FormatUint(sn.Options, 16))
 	}
 	rq, err := c.consumerRequest(http.MethodPost, sn.Consumer, "/fetch", query)
 	if err != nil {

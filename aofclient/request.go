@@ -51,7 +51,7 @@ type request struct {
 	window  time.Duration              // how long after sent the server recognises a repeat; 0 if it does not
 	sent    time.Time                  // of the first attempt that may have been applied
 	applied bool                       // an earlier call has seen it applied
-	placed  []placed                   // what the last response has said about its records
+	placed  []placed                   // the records that the last response has named
 	missed  bool                       // see resends
 	commit  *aof.Commit                // that it carries; nil is none
 	leave   func()                     // ends the attempt at a machine of a pair

@@ -47,6 +47,9 @@ func catConsumer(cmd *cobra.Command, a *app, names []string, o *catOptions) erro
 			return usagef("start `aof serve`, or omit --follow", "--consumer with --follow needs a server")
 		}
 		printing := &printingLog{Log: log, p: p, note: a.note, follows: o.follow, began: time.Now()}
+		if err := printing.SetConsumer(ctx, o.consumer, ask); err != nil {
+			return err
+		}
 		return aof.Consume(ctx, printing, o.consumer, ask, func(_ context.Context, d *aof.Delivery) error {
 			if p.name, p.id, p.records = d.Stream, d.Position().ID, p.records+1; p.enough() {
 				stop()
@@ -69,6 +72,8 @@ type printingLog struct {
 	note    noter
 	follows bool
 	began   time.Time
+	asked   bool // Fetch has been called
+	standby bool // its last result
 	done    bool // a record from after began was fetched
 }
 
@@ -110,23 +115,22 @@ func (l *printingLog) Fetch(ctx context.Context, sn aof.Session) (aof.Fetched, e
 	if l.done {
 		return aof.Fetched{}, errCaughtUp
 	}
-	sn.Wait = time.Millisecond
+	if sn.Options = 0; !l.asked || !l.follows && !l.standby { // SetConsumer has compared the options
+		sn.Wait, l.asked = time.Millisecond, true
+	} else if !l.follows {
+		sn.Wait = time.Second
+	}
 	got, err := l.Log.Fetch(ctx, sn)
-	if err == nil && got.Standby {
+	if got.Standby && !l.standby {
 		l.note("another process runs this consumer, so this one waits to take over")
 	}
-	for sn.Wait = time.Second; err == nil && got.Standby; {
-		got, err = l.Log.Fetch(ctx, sn)
-	}
-	switch sn.Wait = 0; {
-	case err != nil:
-	case got.From != got.To:
-		n := len(got.Records)
-		l.done = !l.follows && n > 0 && got.Records[n-1].Time.After(l.began) && !got.More
-	case l.follows:
-		return l.Log.Fetch(ctx, sn)
-	default:
+	switch l.standby = got.Standby; {
+	case err != nil, l.follows, got.Standby:
+	case got.From == got.To:
 		err = errCaughtUp
+	default:
+		n := len(got.Records)
+		l.done = n > 0 && got.Records[n-1].Time.After(l.began) && !got.More
 	}
 	return got, err
 }

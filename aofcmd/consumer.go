@@ -166,7 +166,7 @@ func explainConsumer(name string, err error) error {
 	case errors.As(err, new(*failure)):
 	case errors.Is(err, aof.ErrNotFound) && strings.Contains(err.Error(), "consumer "):
 		what := "there is no consumer " + quoteName(name)
-		return &failure{code: exitUsage, err: err, what: what, do: "run `aof consumer ls`"}
+		return &failure{code: exitNotFound, err: err, what: what, do: "run `aof consumer ls`"}
 	case errors.Is(err, aof.ErrTrimmed):
 		return &failure{code: exitDamage, err: err, what: plain(err), do: "run " + reset + " --continue`"}
 	case errors.Is(err, aof.ErrTooMany):

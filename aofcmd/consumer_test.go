@@ -107,7 +107,7 @@ func TestConsumersAreListedResetAndRemoved(t *testing.T) {
 		c.wantText(c.ok("consumer", "rm", "m"), "removed")
 		c.outputs("consumer ls --json", "")
 		for _, line := range []string{"rm m", "reset m --end", "reset m --continue"} {
-			c.fails(exitUsage, []string{"there is no consumer m"}, strings.Fields("consumer "+line)...)
+			c.fails(exitNotFound, []string{"there is no consumer m"}, strings.Fields("consumer "+line)...)
 		}
 	})
 }

@@ -76,7 +76,7 @@ func (a *app) tokenCommand() *cobra.Command {
 	}
 	cmd.Flags().StringArrayVar(&f.allow, "allow", nil, "a `GRANT` such as read:orders; repeat it for more")
 	cmd.Flags().StringVar(&f.expires, "expires", "", "when the token expires: a `TIME`, a duration such as 90d, or never")
-	cmd.Flags().StringVar(&f.rename, "rename", "", "with change: the token's new `NAME`")
+	cmd.Flags().StringVar(&f.rename, "rename", "", "with change: the token's new `NAME`; it loses its idempotency keys")
 	cmd.Flags().StringVar(&f.file, "tokens", "", "the token `FILE`; the default is "+tokenfile.Name+" in the directory")
 	return a.jsonFlag(cmd)
 }

@@ -1,11 +1,13 @@
 package aofhttp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/aof2/aof"
@@ -106,6 +108,9 @@ func serveFetch(c *call) (err error) {
 		if sn.Timeout, err = time.ParseDuration(text); err != nil {
 			return problem("invalid", "timeout must be a duration such as 10s, not %.40q", text)
 		}
+	}
+	if sn.Options, err = strconv.ParseUint(cmp.Or(c.query.Get("options"), "0"), 16, 64); err != nil {
+		return problem("invalid", "options must be a hexadecimal number, not %.40q", c.query.Get("options"))
 	}
 	if seat := c.h.seats.take(c.h.o.MaxLive, false, math.MaxInt64); seat != nil {
 		defer seat.leave()

@@ -177,6 +177,7 @@ var params = map[string][2]string{
 
 	"request": {"string", "CLIENT.NUMBER.LOWEST: makes the request safe to retry, as aofclient does"},
 	"session": {"string", "a random id of the process that runs the consumer"},
+	"options": {"string", "a hash of the consumer's options, which only the Go client sends"},
 	"timeout": {"string", "how long the session stays active after each request; 10s by default"},
 
 	"errors":                        {"boolean", "only lines at error level"},

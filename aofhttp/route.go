@@ -55,7 +55,7 @@ var routes = prepared([]route{
 	},
 	{
 		method: http.MethodPost, pattern: "/v1/consumers/{consumer}/fetch", right: Consume,
-		params: []string{"session", "timeout", "wait"}, serve: serveFetch,
+		params: []string{"session", "timeout", "wait", "options"}, serve: serveFetch,
 	},
 	{
 		method: http.MethodPost, pattern: "/v1/consumers/{consumer}/keep-alive", right: Consume,

@@ -155,6 +155,28 @@ func (f ageOf) set(o *Values, text string) (err error) {
 
 func (f ageOf) text(o *Values) string { return human.AgeLimit(*f(o)) }
 
+// finiteAge and finiteCount are limits that cannot be switched off.
+type (
+	finiteAge   struct{ ageOf }
+	finiteCount struct{ countOf }
+)
+
+var errFinite = errors.New("must be above 0, because this limit cannot be switched off")
+
+func (f finiteAge) set(o *Values, text string) error {
+	if err := f.ageOf.set(o, text); err != nil || *f.ageOf(o) != 0 {
+		return err
+	}
+	return errFinite
+}
+
+func (f finiteCount) set(o *Values, text string) error {
+	if err := f.countOf.set(o, text); err != nil || *f.countOf(o) != 0 {
+		return err
+	}
+	return errFinite
+}
+
 // untilOf is an age that has a default. 0 means that default, and none means never.
 type untilOf func(*Values) *time.Duration
 

@@ -212,6 +212,10 @@ func TestErrorsOfOptionsSpeakOfSettings(t *testing.T) {
 			*v(&o) = -1
 		case durationOf:
 			*v(&o) = -1
+		case finiteAge:
+			*v.ageOf(&o) = -1
+		case finiteCount:
+			*v.countOf(&o) = -1
 		case ageOf:
 			*v(&o) = -1
 		case untilOf:
@@ -282,5 +286,13 @@ func TestOnlyLimitsOverrideTheSettingsOfAnOpenStore(t *testing.T) {
 	named := parsed(t, "--retention-age", "1d").OverrideLimits(&v)
 	if !named || v.Retention.MaxAge != 24*time.Hour || v.Retention.MaxRecords != 7 {
 		t.Errorf("got %+v", v.Retention)
+	}
+}
+
+func TestTheLimitsOfKeysCannotBeSwitchedOff(t *testing.T) {
+	for _, key := range []string{"key_age", "max_keys"} {
+		if _, err := load(t, "--config", file(t, key+` = "none"`)); err == nil || !strings.Contains(err.Error(), "above 0") {
+			t.Errorf("%s: %v", key, err)
+		}
 	}
 }

@@ -91,12 +91,12 @@ var All = []*Setting{
 	{
 		Key: "key_age", field: "KeyAge",
 		Help:  "how long idempotency keys are remembered (default 1h)",
-		value: ageOf(func(o *Values) *time.Duration { return &o.KeyAge }),
+		value: finiteAge{func(o *Values) *time.Duration { return &o.KeyAge }},
 	},
 	{
 		Key: "max_keys", field: "MaxKeys",
 		Help:  "maximum number of idempotency keys that are remembered at once (default 1000000)",
-		value: countOf(func(o *Values) *int64 { return &o.MaxKeys }),
+		value: finiteCount{func(o *Values) *int64 { return &o.MaxKeys }},
 	},
 	{
 		Key: "hot_only", field: "HotOnly",

@@ -13,6 +13,9 @@ var ErrReused = errors.New("the key was used with other contents")
 //
 // A key expires by the monotonic clock, so a wall clock that jumps while the store is open forgets none early.
 type Keys struct {
+	// AsWritten keeps a key for the time that applied when it was written, if that is longer.
+	AsWritten bool
+
 	quota
 	keep  time.Duration
 	began time.Time
@@ -55,13 +58,13 @@ func (k *Keys) Find(n *Name, contents uint64) (*Found, error) {
 
 // Admit returns the record for a new key, or ErrLimit.
 func (k *Keys) Admit(n *Name, contents uint64, parts int) ([]byte, error) {
-	record := n.record(contents^n.contents, 0, parts)
+	record := n.record(contents^n.contents, uint64(k.keep), parts)
 	return record, k.admit(record)
 }
 
 // Apply adds the key of a record that has the given age.
 func (k *Keys) Apply(record []byte, seq uint64, age time.Duration) {
-	if age >= k.keep && len(k.chunks) == 0 {
+	if age >= k.keepFor(record) && len(k.chunks) == 0 {
 		k.expired = seq
 		return
 	}
@@ -71,10 +74,18 @@ func (k *Keys) Apply(record []byte, seq uint64, age time.Duration) {
 	}
 	chunk := k.chunks[last]
 	k.index[id(record)] = (k.dropped+uint64(last))<<32 | uint64(len(chunk))
-	chunk = le.AppendUint64(chunk, uint64(time.Since(k.began)-min(max(age, 0), k.keep)))
+	chunk = le.AppendUint64(chunk, uint64(time.Since(k.began)-min(max(age, 0), k.keepFor(record))))
 	chunk = le.AppendUint32(le.AppendUint64(chunk, seq), uint32(len(record)))
 	k.chunks[last] = append(chunk, record...)
 	k.count(record, 1)
+}
+
+// keepFor returns how long a key is kept.
+func (k *Keys) keepFor(record []byte) time.Duration {
+	if k.AsWritten {
+		return max(k.keep, time.Duration(le.Uint64(record[lowestAt:])))
+	}
+	return k.keep
 }
 
 func recordIn(entry []byte) []byte { return entry[entryHead:][:le.Uint32(entry[16:])] }
@@ -83,10 +94,10 @@ func recordIn(entry []byte) []byte { return entry[entryHead:][:le.Uint32(entry[1
 func (k *Keys) Expire() uint64 {
 	for now := time.Since(k.began); len(k.chunks) > 0; {
 		entry := k.chunks[0][k.head:]
-		if now-time.Duration(le.Uint64(entry)) < k.keep {
+		record := recordIn(entry)
+		if now-time.Duration(le.Uint64(entry)) < k.keepFor(record) {
 			break
 		}
-		record := recordIn(entry)
 		if k.index[id(record)] == k.dropped<<32|uint64(k.head) { // otherwise the key was used again later
 			delete(k.index, id(record))
 		}

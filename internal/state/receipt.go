@@ -9,7 +9,7 @@
 //	 0 [16] id       the first half of a SHA-256 of the store's salt, the caller, and the key or the client's id
 //	16 u64  caller   a hash of the caller's name; 0 for the program that has the store open
 //	24 u64  number   of a client's request; for a key, the masked hash of the contents
-//	32 u64  lowest   number that the client still waits for; 0 for a key
+//	32 u64  lowest   number that the client still waits for; for a key, the nanoseconds for which it is kept
 //	40 u64  place    global position of the commit's first record
 //	48 parts, each:  u32 stream id | u32 number of records | u64 first seq | u64 masked digest of the last record
 //

@@ -40,10 +40,11 @@ func TestAConsumerStartsWhereItIsToldAndCanBeResetAndDeleted(t *testing.T) {
 		o.Start.End = true
 		stop := s.run("c", o, copyTo("out"))
 		s.add("in", "3")
-		for _, to := range []aof.Start{{Time: since}, {}, {Time: since.Add(time.Hour)}} {
+		for _, to := range []aof.Start{{Time: since}, {}, {Time: since.Add(time.Second)}} {
 			synctest.Wait()
 			kit.Expect(t, "reset", s.ResetConsumer(t.Context(), "c", to), nil)
 		}
+		kit.Expect(t, "future", s.ResetConsumer(t.Context(), "c", aof.Start{Time: since.Add(time.Hour)}), aof.ErrInvalid)
 		foreign := s.store.End()
 		foreign.Store++
 		kit.Expect(t, "reset", s.ResetConsumer(t.Context(), "c", aof.Start{After: foreign}), aof.ErrDiverged)
@@ -149,8 +150,8 @@ func TestAFailedRecordIsRetriedAndThenBecomesADeadLetter(t *testing.T) {
 		s.has("out", "1/1 flaky/3 5/1")
 		s.has("dead", "panics huge")
 		equal(t, "failures", failures, 2+3+3)
-		equal(t, "headers", s.records("dead")[0].Headers,
-			[]aof.Header{{"aof-consumer", "c"}, {"aof-stream", "in"}, {"aof-seq", "3"}, {"aof-error", "panic: boom"}})
+		equal(t, "headers", fmt.Sprint(s.records("dead")[0].Headers),
+			"[{aof-consumer c} {aof-stream in} {aof-seq 3} {aof-error panic: boom}]")
 	})
 }
 

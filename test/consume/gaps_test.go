@@ -59,12 +59,40 @@ func TestAConsumerThatAcceptsGapsCountsThem(t *testing.T) {
 		kit.Expect(t, "create", s.SetConsumer(t.Context(), "c", o), nil)
 		s.add("in", "1", "2")
 		s.trim("in", 2)
+		reports := 0
+		o.OnError = func(err error) { reports++; kit.Expect(t, "report", err, aof.ErrTrimmed) }
 		for range 2 {
 			kit.Expect(t, "consume", s.drain("c", o), nil)
-			equal(t, "gaps", s.info("c").Gaps, 1)
+			equal(t, "gaps and reports", fmt.Sprint(s.info("c").Gaps, reports), "1 1")
 			s.open(s.disk.Copy())
+			s.add("in", "3")
 		}
-		s.has("out", "2")
+		s.has("out", "2 3")
+	})
+}
+
+func TestATrimOfOtherTypesDoesNotStopARunningConsumer(t *testing.T) {
+	both(t, aoftest.Small, func(t *testing.T, s *site) {
+		o := on("in")
+		o.Types = aof.Types("t")
+		stop := s.run("c", o, copyTo("out"))
+		s.add("in", "other:x")
+		synctest.Wait()
+		s.trim("in", 2)
+		s.add("in", "t:1")
+		kit.Expect(t, "consume", stop(), nil)
+		s.has("out", "t:1")
+	})
+}
+
+func TestDeletingATrimmedStreamLeavesAGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, aoftest.Small(), false)
+		kit.Expect(t, "create", s.SetConsumer(t.Context(), "c", on("in")), nil)
+		s.add("in", "1")
+		s.trim("in", 2)
+		kit.Expect(t, "delete", s.store.DeleteStream(t.Context(), "in"), nil)
+		equal(t, "gaps", s.info("c").Gaps, 1)
 	})
 }
 
@@ -200,6 +228,25 @@ func TestASendersHoldAndItsEndSurviveAFailover(t *testing.T) {
 		s.fill(4)
 		if servers, err = s.store.Sending().Servers(); err != nil || len(servers) != 0 || s.first() == 1 {
 			t.Errorf("after the stop, the stream begins at %d: %+v, %v", s.first(), servers, err)
+		}
+	})
+}
+
+func TestAHoldLastsUntilThePositionIsInTheBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := withBucket()
+		o.Retention.MaxRecords = 1
+		s, holds := newSite(t, o, false), on("in")
+		holds.Hold = true
+		kit.Expect(t, "create", s.SetConsumer(t.Context(), "c", holds), nil)
+		s.fill(12)
+		kit.Expect(t, "upload", s.store.Upload(t.Context()), nil)
+		kit.Expect(t, "consume", s.run("c", holds, func(context.Context, *aof.Delivery) error { return nil })(), nil)
+		kit.PassTime(time.Minute)
+		equal(t, "first record", s.first(), 1)
+		kit.Expect(t, "upload", s.store.Upload(t.Context()), nil)
+		if kit.PassTime(time.Minute); s.first() == 1 {
+			t.Error("the hold has outlasted the upload")
 		}
 	})
 }

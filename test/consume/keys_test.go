@@ -177,3 +177,30 @@ func TestBatchesHaveKeys(t *testing.T) {
 		equal(t, "commit", s.records("a")[0].Commit, aof.CommitRef{})
 	})
 }
+
+func TestARepeatMayHaveItsHeadersInAnotherOrder(t *testing.T) {
+	both(t, aoftest.Small, func(t *testing.T, s *site) {
+		a, b := aof.Header{Name: "a"}, aof.Header{Name: "b"}
+		for i, headers := range [][]aof.Header{{a, b}, {b, a}} {
+			c := commitOf("k", "s", "x")
+			c.Append[0].Records[0].Headers = headers
+			equal(t, "repeated", s.commit(c).Repeated, i == 1)
+		}
+	})
+}
+
+func TestOnlyAnExplicitKeyAgeShortensTheTimeOfEarlierKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := aoftest.Small()
+		o.KeyAge = 24 * time.Hour
+		s := newSite(t, o, false)
+		s.commit(commitOf("k", "a", "1"))
+		for _, age := range []time.Duration{0, 2 * time.Hour} {
+			o.KeyAge = age
+			s.open(s.disk)
+			s.add("a", "2")
+			kit.PassTime(90 * time.Minute)
+			equal(t, "repeated", s.commit(commitOf("k", "a", "1")).Repeated, age == 0)
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package consume_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -169,4 +170,24 @@ func TestTheCursorAndPositionOfAnyRecordResumeAfterIt(t *testing.T) {
 		kit.ExpectSeqs(t, seqs, 2, 3)
 		kit.ExpectSeqs(t, kit.Read(t, kit.Stream(t, s.store, "a"), aof.ReaderOptions{FromCursor: cursor}), 2, 3)
 	})
+}
+
+func TestTheRecordsOfConsumersDoNotFillASmallStore(t *testing.T) {
+	for consumers, o := range map[int]*aof.Options{
+		1: {HotBudget: 1 << 20, WarmBudget: 1 << 20}, 300: {HotBudget: 4 << 20, HotOnly: true},
+	} {
+		kit.Run(t, fmt.Sprint(consumers), func(t *testing.T) {
+			o.Retention.MaxRecords = 5
+			s := newSite(t, o, false)
+			for i := range consumers {
+				kit.Expect(t, "create", s.SetConsumer(t.Context(), fmt.Sprint(i), on("in")), nil)
+			}
+			stop := s.run("0", on("in"), func(context.Context, *aof.Delivery) error { return nil })
+			for range 160 {
+				s.add("in", strings.Repeat("x", 50_000))
+				kit.PassTime(time.Second)
+			}
+			kit.Expect(t, "consume", stop(), nil)
+		})
+	}
 }

@@ -179,3 +179,21 @@ func TestInAPairAnUpdateWaitsForTheBucketByDefault(t *testing.T) {
 		}
 	})
 }
+
+func TestARefusalNeverRestsOnStreamsFromDifferentMoments(t *testing.T) {
+	both(t, aoftest.Small, func(t *testing.T, s *site) {
+		runs := 0
+		_, err := s.update(aof.UpdateOptions{}, func(tx *aof.Tx) error {
+			_, inX, _ := tx.Last("x")
+			if runs++; runs == 1 {
+				s.add("x", "1")
+				s.add("y", "1")
+			}
+			if _, inY, _ := tx.Last("y"); inY && !inX {
+				return errors.New("y is ahead of x, which it never was")
+			}
+			return nil
+		})
+		equal(t, "error and runs", fmt.Sprint(err, runs), "<nil> 2")
+	})
+}
