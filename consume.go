@@ -328,7 +328,8 @@ func (c *consuming) deadLetter(ctx context.Context, failure error) error {
 	rec := &c.batch.Records[c.committed]
 	why, _, _ := strings.Cut(failure.Error(), "\ngoroutine ") // without the stack of a panic
 	origin := []Header{
-		{"aof-consumer", c.session.Consumer}, {"aof-stream", rec.Stream},
+		{"aof-consumer", c.session.Consumer},
+		{"aof-stream", rec.Stream},
 		{"aof-seq", strconv.FormatUint(uint64(rec.Seq), 10)},
 		{"aof-error", strings.ToValidUTF8(why[:min(len(why), 500)], "\uFFFD")},
 	}

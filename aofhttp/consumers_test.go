@@ -2,6 +2,7 @@ package aofhttp_test
 
 import (
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -145,7 +146,7 @@ func TestNoRouteReachesAStateStream(t *testing.T) {
 			s.ask("POST", commits, commitTo(`{"stream":`+inJSON+`,"next":2}`, "s")).refused(400, "invalid")
 			s.ask("PUT", mailer, `{"names":[`+inJSON+`]}`).refused(400, "invalid")
 			for _, query := range []string{"names=" + url.QueryEscape("["+inJSON+"]"), "prefix=" + url.QueryEscape(name)} {
-				if a := s.ask("GET", "/v1/records?"+query, ""); a.StatusCode == 200 && a.body != "" {
+				if a := s.ask("GET", "/v1/records?"+query, ""); a.StatusCode == http.StatusOK && a.body != "" {
 					t.Errorf("%s gives %s", query, a.body)
 				}
 			}

@@ -139,7 +139,8 @@ func (w *stateWorld) startConsumer(ctx context.Context) (stop func()) {
 // crash cuts the power while a request, or the consumer's commit, is written but not synced.
 func (w *stateWorld) crash() {
 	synctest.Wait()
-	hold, stop := w.disk.HoldSyncs(), func() {}
+	hold := w.disk.HoldSyncs()
+	var stop func()
 	if w.rng.IntN(2) == 0 {
 		stop = w.startConsumer(w.t.Context())
 	} else {
