@@ -90,9 +90,9 @@ func (s *session) live() bool { return s != nil && (s.fetching > 0 || time.Now()
 
 func (s *session) keepAlive() { s.until = time.Now().Add(s.timeout) }
 
-// renewed returns a session that continues s without its reader. s may be nil.
+// renewed returns a session that continues s without its reader, or nil unless s is live.
 func (s *session) renewed() *session {
-	if s == nil {
+	if !s.live() {
 		return nil
 	}
 	return &session{id: s.id, timeout: s.timeout, until: time.Now().Add(s.timeout)}

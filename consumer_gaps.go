@@ -123,14 +123,14 @@ func (cs *consumers) trimPlace(ctx context.Context, ordinal uint32, last uint64)
 // noteUploaded moves each hold to the position that the bucket has. Without uploads, that is the consumer's own.
 func (cs *consumers) noteUploaded() {
 	safe := uint64(math.MaxUint64)
-	if s := cs.table.find(); s != nil && cs.store != nil && cs.store.mover != nil && !cs.opts.HotOnly {
-		safe = cs.store.mover.NewestInBucket(s.lane.Ordinal)
+	if s := cs.table.find(); s != nil && cs.store != nil {
+		safe = cs.store.safeToTrimAfter(s.lane.Ordinal)
 	}
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, e := range cs.byName {
 		for ; len(e.moves) > 0 && e.moves[0].seq <= safe; e.moves = e.moves[1:] {
-			e.uploaded = min(e.moves[0].place, e.Position.Place)
+			e.uploaded = e.moves[0].place
 		}
 	}
 }

@@ -39,15 +39,14 @@ type definition struct {
 	Digest     uint64   `json:"digest"` // of the ConsumerOptions, salted
 }
 
-// salted returns the stored form of a ConsumerOptions.digest, which depends on the names of streams.
+// salted returns the stored form of a ConsumerOptions.digest, which depends on the names of streams. It differs in
+// a pair, because the default of InBucket does.
 func (cs *consumers) salted(digest uint64) uint64 {
-	sum := sha256.Sum256(fmt.Append(nil, cs.journal.Store(), digest))
+	sum := sha256.Sum256(fmt.Append(nil, cs.journal.Store(), digest, cs.opts.Lease > 0))
 	return binary.LittleEndian.Uint64(sum[:])
 }
 
-func (d *definition) equal(e *definition) bool {
-	return d.Digest == e.Digest && d.InBucket == e.InBucket
-}
+func (d *definition) equal(e *definition) bool { return d.Digest == e.Digest }
 
 func (d *definition) types() TypeSet {
 	if d.Types == nil {
@@ -163,6 +162,7 @@ func (cs *consumers) apply(r stateRecord, seq uint64) {
 		e.progress = *it.Progress
 		e.uploaded = min(e.uploaded, e.Position.Place)
 		e.moves = append(e.moves[:min(len(e.moves), 1)], move{seq, e.Position.Place})
+		e.moves[0].place = min(e.moves[0].place, e.Position.Place) // after a reset
 	}
 	if it.Definition != nil && (e.definition == nil || !e.equal(it.Definition)) {
 		e.definition, e.unhandled = it.Definition, nil

@@ -2,6 +2,7 @@ package aof
 
 import (
 	"context"
+	"math"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -111,7 +112,8 @@ func (k *stateKeeper) loaded(t *stateTable) bool {
 // compact writes a snapshot of a table if that is due, and trims the earlier records once the snapshot is safe.
 func (k *stateKeeper) compact(t *stateTable) {
 	s, lane := k.store, t.find().lane
-	t.Snapshot(k.ctx, k.slack(t), context.WithCancel, func(_ context.Context, records []stateRecord) error {
+	slack, sealed := k.slack(t)
+	t.Snapshot(k.ctx, slack, context.WithCancel, func(_ context.Context, records []stateRecord) error {
 		for len(records) > 0 {
 			n, bytes := 1, int64(len(records[0].data))
 			for ; n < len(records) && bytes < s.opts.MaxBatch/8; n++ {
@@ -122,6 +124,7 @@ func (k *stateKeeper) compact(t *stateTable) {
 			}
 			records = records[n:]
 		}
+		t.freeUpTo = sealed
 		return nil
 	})
 	var instance string
@@ -130,22 +133,31 @@ func (k *stateKeeper) compact(t *stateTable) {
 	if last == 0 || s.journal.WaitDurable(k.ctx, lane, last) != nil {
 		return
 	}
-	uploaded := false
-	s.ledger.Read(func(c *catalog.Catalog) { uploaded = c.Claim() != 0 && !c.Parted() && !s.opts.HotOnly })
-	if s.mover != nil {
-		last = s.mover.NewestInBucket(lane.Ordinal)
-	} else if uploaded { // the store was opened without its bucket, which could later learn of the trim first
-		return
-	}
+	last = min(last, s.safeToTrimAfter(lane.Ordinal))
 	t.NoteSafe(k.ctx, instance, last, func(before uint64) error { return s.trim(k.ctx, lane, before, nil) })
+}
+
+// safeToTrimAfter returns the last record of a stream on which a trim may rely. A bucket can learn of a trim before it
+// has earlier records, so with a bucket this is the newest that it is known to have.
+func (s *writer) safeToTrimAfter(ordinal uint32) uint64 {
+	uploads := false
+	s.ledger.Read(func(c *catalog.Catalog) { uploads = c.Claim() != 0 && !c.Parted() })
+	switch {
+	case s.opts.HotOnly:
+	case s.mover != nil:
+		return s.mover.NewestInBucket(ordinal)
+	case uploads: // the store was opened without its bucket
+		return 0
+	}
+	return math.MaxUint64
 }
 
 // slack returns the slack for a snapshot of a table. A single record keeps a whole pack, and without packs a whole
 // journal file. The table is written again at once if its records keep much more space than a snapshot takes, because
-// they could otherwise fill a small store, which could then not write the snapshot.
-func (k *stateKeeper) slack(t *stateTable) int {
+// they could otherwise fill a small store, which could then not write the snapshot. sealed is the last sealed file.
+func (k *stateKeeper) slack(t *stateTable) (slack int, sealed uint64) {
 	const recordBytes, packBytes, fewPacks = 400, 8 << 10, 4 // generous estimates
-	s, kept, size, sealed := k.store, int64(0), 0, uint64(0)
+	s, kept, size := k.store, int64(0), 0
 	s.ledger.Read(func(c *catalog.Catalog) {
 		st, _ := c.ByName(t.name)
 		switch sealed = c.LastFile(); {
@@ -160,8 +172,7 @@ func (k *stateKeeper) slack(t *stateTable) int {
 	})
 	_ = t.locked(func() error { size = t.size(); return nil })
 	if kept > 2*int64(size)*recordBytes {
-		t.freeUpTo = sealed
-		return -1
+		return -1, sealed
 	}
-	return stateSlack
+	return stateSlack, sealed
 }

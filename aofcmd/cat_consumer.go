@@ -74,7 +74,7 @@ type printingLog struct {
 	began   time.Time
 	asked   bool // Fetch has been called
 	standby bool // its last result
-	done    bool // a record from after began was fetched
+	done    bool // no record from before began is left
 }
 
 // SetConsumer creates the consumer, but never changes an existing one: with another filter, its position would move
@@ -130,7 +130,7 @@ func (l *printingLog) Fetch(ctx context.Context, sn aof.Session) (aof.Fetched, e
 		err = errCaughtUp
 	default:
 		n := len(got.Records)
-		l.done = n > 0 && got.Records[n-1].Time.After(l.began) && !got.More
+		l.done = (n == 0 || got.Records[n-1].Time.After(l.began)) && !got.More
 	}
 	return got, err
 }

@@ -45,6 +45,7 @@ func TestATrimOfHandledRecordsInTheBucketStopsNoConsumer(t *testing.T) {
 		s.add("in", "1")
 		kit.Expect(t, "consume", s.drain("c", on("in")), nil)
 		s.add("later", "x")
+		kit.Expect(t, "upload", s.store.Upload(t.Context()), nil)
 		kit.Evict(t, s.store)
 		s.open(s.disk)
 		s.trim("in", 2)

@@ -107,3 +107,29 @@ func TestLeaveEndsTheWaitingFetchOfItsSession(t *testing.T) {
 		equal(t, "active", s.info("c").Active, false)
 	})
 }
+
+func TestNewOptionsDoNotReviveAnExpiredSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, aoftest.Small(), false)
+		kit.Expect(t, "create", s.SetConsumer(t.Context(), "c", on("a")), nil)
+		kit.Expect(t, "fetch", second(s.Fetch(t.Context(), aof.Session{Consumer: "c", ID: "dead", Wait: 1})), nil)
+		kit.PassTime(2 * aof.DefaultSessionTimeout)
+		kit.Expect(t, "change", s.SetConsumer(t.Context(), "c", on("b")), nil)
+		equal(t, "active", s.info("c").Active, false)
+	})
+}
+
+func TestAConsumerGetsTheDefaultOfAPairWhenItsStoreBecomesOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := withBucket()
+		s := newSite(t, o, false)
+		for _, lease := range []time.Duration{0, time.Minute} {
+			o.Lease, o.UploadEvery = lease, time.Second
+			s.open(s.disk)
+			stop := s.run("c", on("in"), copyTo("out"))
+			kit.PassTime(time.Minute)
+			equal(t, "in bucket", s.info("c").InBucket, lease > 0)
+			kit.Expect(t, "consume", stop(), nil)
+		}
+	})
+}

@@ -46,6 +46,7 @@ func TestUpgrade(t *testing.T) {
 			must(t, exec.Command("tar", "-C", sources, "-xf", archive))
 			release := build(t, sources)
 			t.Run("served", func(t *testing.T) { served(t, release, latest) })
+			t.Run("state", func(t *testing.T) { withState(t, release, latest) })
 			for _, b := range beginnings {
 				t.Run(b.name, func(t *testing.T) {
 					d := newDrill(t, release, latest)
@@ -322,6 +323,24 @@ func served(t *testing.T, release, latest string) {
 		d.server = nil
 		if err := errors.Join(server.Process.Signal(syscall.SIGTERM), server.Wait()); err != nil {
 			t.Errorf("%s server: %v", d.name(pair[0]), err)
+		}
+	}
+}
+
+// withState checks that the release refuses the directory and the bucket of a store that has a key or a consumer.
+func withState(t *testing.T, release, latest string) {
+	for _, first := range [][]string{{"append", "other", "--idempotency-key", "k"}, {"cat", stream, "--consumer", "c"}} {
+		d := newDrill(t, release, latest)
+		d.bucket = true
+		d.append(release, 10)
+		for _, args := range [][]string{first, {"upload"}} { // the second puts the state into a snapshot
+			if d.succeeds(latest, "x", args...); d.goesBack() {
+				t.Errorf("the release opens the store after %v", args)
+			}
+		}
+		d.dir = "restored"
+		if problem := d.refuses(release, "restore", "--from", d.url()); !strings.Contains(problem, "newer version") {
+			t.Errorf("the release's restore says: %s", problem)
 		}
 	}
 }
