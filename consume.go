@@ -343,8 +343,12 @@ func (c *consuming) deadLetter(ctx context.Context, failure error) error {
 	whole.Headers = append(slices.DeleteFunc(slices.Clone(whole.Headers), func(h Header) bool {
 		return slices.ContainsFunc(origin, func(o Header) bool { return o.Name == h.Name })
 	}), origin...)
-	if err := send(whole); !errors.Is(err, ErrTooLarge) {
-		return err
+	omitted := append(slices.Clip(origin), Header{"aof-omitted", "true"})
+	err := send(whole)
+	for _, key := range [][]byte{rec.Key, nil} {
+		if errors.Is(err, ErrTooLarge) {
+			err = send(Entry{Type: rec.Type, Headers: omitted, Key: key})
+		}
 	}
-	return send(Entry{Type: rec.Type, Headers: append(origin, Header{"aof-omitted", "true"})})
+	return err
 }

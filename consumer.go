@@ -50,7 +50,7 @@ type ConsumerOptions struct {
 	// handler's error, and the record stays unhandled.
 	MaxAttempts int
 	// DeadLetter is the stream that gets a copy of such a record, with the headers aof-consumer, aof-stream, aof-seq
-	// and aof-error. If that copy is too large, it has only these headers and aof-omitted.
+	// and aof-error. If that copy is too large, it has no data, and only these headers and aof-omitted.
 	DeadLetter string
 	// Timeout is how long a standby waits after the last sign of life from this process; 0 means
 	// DefaultSessionTimeout. It does not limit the handler.

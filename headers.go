@@ -11,12 +11,13 @@ import (
 	"github.com/aof2/aof/internal/segment"
 )
 
-// Limits of the type and the headers of one record.
+// Limits of the type, the headers and the key of one record.
 const (
 	MaxType        = 255      // bytes of a type
 	MaxHeaderName  = 255      // bytes of the name of a header
 	MaxHeaders     = 256      // headers of a record
 	MaxHeaderBytes = 32 << 10 // bytes of all header names and values of a record
+	MaxKey         = 16 << 10 // bytes of a record's key
 )
 
 // Header is a name and a value that are stored with a record. Both are UTF-8, and both keep their letter case. The name
@@ -36,23 +37,29 @@ func (r Record) Header(name string) string {
 // Entry returns the entry that was appended for the record, so that it can be appended again. The entry shares the
 // record's memory.
 func (r Record) Entry() Entry {
-	return Entry{Data: r.Data, EventTime: r.EventTime, Type: r.Type, Headers: r.Headers}
+	return Entry{Data: r.Data, EventTime: r.EventTime, Type: r.Type, Headers: r.Headers, Key: r.Key, Null: r.Null}
 }
 
-// Size returns the number of bytes that count against Options.MaxRecord: the data, plus the type and headers as stored.
-// A type takes 2 bytes more than its text. A header takes 3 bytes more than its name and value, plus 2 for every 255
-// bytes.
+// Size returns the number of bytes that count against Options.MaxRecord: the data, plus the type, headers and key as
+// stored. A type takes 2 bytes more than its text, and a header 3 more than its name and value. Headers and the key
+// take another 2 for every 255 bytes, and Null takes 2.
 func (e *Entry) Size() int {
-	n := len(e.Data) + segment.TypeBytes(e.Type)
+	n := len(e.Data) + segment.TypeBytes(e.Type) + segment.KeyBytes(e.Key, e.Null)
 	for _, h := range e.Headers {
 		n += segment.HeaderAttributeBytes(h.Name, h.Value)
 	}
 	return n
 }
 
-// Check validates the entry's type and headers as every store does. It returns ErrTooLarge if the headers exceed
-// MaxHeaders or MaxHeaderBytes, and ErrInvalid if another rule of Entry or Header is broken.
+// Check validates the entry as every store does. It returns ErrTooLarge if it exceeds MaxHeaders, MaxHeaderBytes or
+// MaxKey, and ErrInvalid if another rule of Entry or Header is broken.
 func (e *Entry) Check() error {
+	if e.Null && len(e.Data) > 0 {
+		return invalidf("a record with a null value cannot have data")
+	}
+	if n := len(e.Key); n > MaxKey {
+		return fmt.Errorf("%w: the key of a record has at most %d bytes, not %d", ErrTooLarge, MaxKey, n)
+	}
 	if err := checkLabel("the type", e.Type, MaxType); err != nil {
 		return err
 	}
@@ -109,7 +116,7 @@ func (e *Entry) attributes() []byte {
 	for _, h := range e.Headers {
 		attrs = segment.AppendRecordHeader(attrs, h.Name, h.Value)
 	}
-	return attrs
+	return segment.AppendKey(attrs, e.Key, e.Null)
 }
 
 // setAttributes gives the record copies of its stored attributes. lastType is the type that the caller's previous
@@ -119,7 +126,10 @@ func (r *Record) setAttributes(stored *segment.Record, lastType *string) error {
 	if err := a.Decode(stored.Attrs); err != nil {
 		return err
 	}
-	r.EventTime, r.Commit = a.Time, commitOf(stored)
+	r.EventTime, r.Commit, r.Null = a.Time, commitOf(stored), a.Null
+	if a.HasKey {
+		r.Key = segment.DecodeKey(stored.Attrs)
+	}
 	if a.Type != nil {
 		if string(a.Type) != *lastType {
 			*lastType = string(a.Type)

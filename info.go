@@ -19,9 +19,11 @@ type Record struct {
 
 	EventTime time.Time // the time that the writer supplied; the zero Time if none
 
-	// Type and Headers are those of the Entry. They may be kept, whichever reader returned the record.
+	// These fields are those of the Entry. They may be kept, whichever reader returned the record.
 	Type    string
 	Headers []Header
+	Key     []byte
+	Null    bool
 
 	Commit CommitRef // zero unless the record belongs to a Commit of several records
 

@@ -276,6 +276,9 @@ func sumRecord(sum hash.Hash, r *StreamRecord) {
 	if r.Type != "" || len(r.Headers) > 0 {
 		_, _ = fmt.Fprintf(sum, "%q %q\n", r.Type, r.Headers)
 	}
+	if r.Key != nil || r.Null {
+		_, _ = fmt.Fprintf(sum, "%t %q %t\n", r.Key != nil, r.Key, r.Null)
+	}
 	_, _ = sum.Write(r.Data)
 }
 

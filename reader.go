@@ -343,7 +343,7 @@ func (r *Reader) find() (*segment.Record, error) {
 // record converts rec to its public form in out.
 func (r *Reader) record(out *Record, rec *segment.Record) error {
 	out.Seq, out.Time, out.EventTime, out.Data = Seq(rec.Seq), time.UnixMilli(rec.TimeMs), time.Time{}, rec.Payload
-	out.Type, out.Headers, out.Commit = "", nil, CommitRef{}
+	out.Type, out.Headers, out.Key, out.Null, out.Commit = "", nil, nil, false, CommitRef{}
 	out.after = r.cursorOf(rec)
 	if len(rec.Attrs) > 0 {
 		if err := out.setAttributes(rec, &r.lastType); err != nil {

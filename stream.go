@@ -55,6 +55,14 @@ type Entry struct {
 
 	// Headers are metadata about the record, such as its cause. They keep their order, and their names must be unique.
 	Headers []Header
+
+	// Key says what the record is about, such as a customer. It is any bytes, at most MaxKey, and need not be unique. A
+	// nil Key means none, which differs from an empty one. It is unrelated to idempotency keys.
+	Key []byte
+
+	// Null marks a record that has no value, as opposed to an empty one. Data must then be empty. By convention, such a
+	// record says that its key was deleted; the store removes nothing because of it.
+	Null bool
 }
 
 // Batch is a group of records that are appended atomically: after a crash, either all of them exist or none does.
@@ -237,7 +245,7 @@ func (b *Batch) journal() (journal.Batch, error) {
 	for i := range b.Records {
 		e := &b.Records[i]
 		out.Records[i] = e.Data
-		if e.EventTime.IsZero() && e.Type == "" && len(e.Headers) == 0 {
+		if e.EventTime.IsZero() && e.Type == "" && len(e.Headers) == 0 && e.Key == nil && !e.Null {
 			continue
 		}
 		if err := e.Check(); err != nil {

@@ -132,7 +132,7 @@ func appendPart(parts []Part, stream string, records []Entry) []Part {
 		if n := len(parts); n == 0 || parts[n-1].Stream != stream {
 			parts = append(parts, Part{Stream: stream})
 		}
-		e.Data, e.Headers = bytes.Clone(e.Data), slices.Clone(e.Headers)
+		e.Data, e.Key, e.Headers = bytes.Clone(e.Data), bytes.Clone(e.Key), slices.Clone(e.Headers)
 		last := &parts[len(parts)-1]
 		last.Records = append(last.Records, e)
 	}

@@ -66,7 +66,7 @@ func (st *Stream) AppendBatch(ctx context.Context, b *aof.Batch) (aof.Seq, error
 	return first, err
 }
 
-// explainOlder adds the reason to the refusal of a server that knows neither types nor headers.
+// explainOlder adds the reason to the refusal of a server that does not know some field of an entry.
 func explainOlder(err error) error {
 	var answer *AnswerError
 	if !errors.As(err, &answer) || answer.Kind != "invalid" {
@@ -76,6 +76,9 @@ func explainOlder(err error) error {
 		if strings.HasPrefix(answer.Detail, words) {
 			return fmt.Errorf("the server is an older version, which supports neither types nor headers: %w", err)
 		}
+	}
+	if d := answer.Detail; strings.HasPrefix(d, "there is an item 'K'") || strings.HasPrefix(d, "there is an item 'N'") {
+		return fmt.Errorf("the server is an older version, which supports neither keys nor null values: %w", err)
 	}
 	return err
 }

@@ -26,10 +26,7 @@ func (ap *appender) take(ctx context.Context, cutter records.Cutter) error {
 			ap.tally.passed(cutter.Taken(), ap.rest())
 			continue
 		}
-		entry := aof.Entry{Data: record, EventTime: cutter.EventTime(), Type: ap.labels.Type, Headers: ap.labels.Headers}
-		if own := cutter.Labels(); own.Type != "" || own.Headers != nil {
-			entry.Type, entry.Headers = own.Type, own.Headers
-		}
+		entry := entryOf(cutter, record, &ap.labels)
 		size := entry.Size() + len(entry.Headers)*gatheredHeader
 		if !ap.oneBatch && (len(ap.records) == maxBatchRecords || ap.bytes+size > maxBatchBytes) {
 			if err := ap.flush(ctx); err != nil {
@@ -120,4 +117,14 @@ func (ap *appender) hand(ctx context.Context, records []aof.Entry, ends []int64)
 		}
 	}
 	return err
+}
+
+// entryOf returns the entry for the record that a cutter has just returned. flags has the labels of the command line,
+// which are never combined with an input format that has its own.
+func entryOf(cutter records.Cutter, data []byte, flags *aof.Entry) aof.Entry {
+	e := aof.Entry(cutter.Labels())
+	if e.Data, e.EventTime = data, cutter.EventTime(); flags.Type != "" || flags.Headers != nil {
+		e.Type, e.Headers = flags.Type, flags.Headers
+	}
+	return e
 }

@@ -61,7 +61,7 @@ func (a *app) carried(ctx context.Context, ap *appender, ins inputs, format reco
 // entryBytes is what a gathered record takes beside its data, and gatheredHeader what a header takes beside its
 // texts.
 const (
-	entryBytes     = 96
+	entryBytes     = 128
 	gatheredHeader = 32
 )
 

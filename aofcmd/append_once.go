@@ -90,11 +90,7 @@ func readEntries(
 			} else if len(all) == mostRecords {
 				return nil, usagef("split the input", "--%s takes at most %d records", keyFlag, mostRecords)
 			}
-			e := aof.Entry{Data: bytes.Clone(data), EventTime: cutter.EventTime(), Type: labels.Type, Headers: labels.Headers}
-			if own := cutter.Labels(); own.Type != "" || own.Headers != nil {
-				e.Type, e.Headers = own.Type, own.Headers
-			}
-			all = append(all, e)
+			all = append(all, entryOf(cutter, bytes.Clone(data), &labels))
 		}
 	}
 	if len(all) == 0 {

@@ -72,6 +72,7 @@ With --format json, each line is an object with data, or data_base64 if it is no
   {"seq":2,"time":"2006-01-02T15:04:05.000Z","data_base64":"/w=="}
 These fields are added where they apply:
   "event_time":"2006-01-02T15:04:05.000000007Z","type":"paid","headers":{"by":"Ada"}
+  "key":"ann" or "key_base64":"/w==", and "null":true for a null value
   "commit":{"place":7,"index":0,"records":2}  place is the global position of its first record
   "cursor":"3e1f5a9c07d2b846-1-100-9d3b0f5e6a17c284-1b76a748"  with --cursor
   "name":"orders","stream":3  with several streams, or only stream (the ID) with --file

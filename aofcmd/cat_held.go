@@ -15,7 +15,7 @@ const (
 	entryLines = 200
 	// heldBytes bounds the copies for entries, and again those for --around.
 	heldBytes = 8 << 20
-	lineBytes = 320 // the size of a heldLine without its data
+	lineBytes = 352 // the size of a heldLine without its data
 )
 
 // heldLine is the copy of a record. Its memory is used again for later records.
@@ -38,7 +38,7 @@ func (l *heldLine) set(r *aof.Record, at *origin, index uint64) (grown int) {
 }
 
 func (l *heldLine) bytes() int {
-	n := cap(l.record.Data)
+	n := cap(l.record.Data) + cap(l.record.Key)
 	for _, h := range l.record.Headers {
 		n += 32 + len(h.Name) + len(h.Value)
 	}
@@ -65,7 +65,7 @@ type streamKey struct {
 }
 
 func (e *entry) isContinuedBy(r *aof.Record) bool {
-	if r.Seq != e.next || e.lines >= entryLines || r.Type != "" {
+	if r.Seq != e.next || e.lines >= entryLines || r.Type != "" || r.Key != nil || r.Null {
 		return false
 	}
 	return logline.Continues(r.Data) || e.isTimedNear(r) && isPlain(r)

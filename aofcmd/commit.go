@@ -30,9 +30,9 @@ A condition can name any stream, and has one of these fields:
   after   a cursor: the stream has no later records, and has not been deleted and recreated
   absent  true: the stream does not exist
 
-A record has data or data_base64, and optionally event_time, type and headers. A missing stream
-is created with the metadata_base64 and retention of its part, unless the part has
-"must_exist":true. A missing store is created if the commit can succeed in it.
+A record has data or data_base64, and optionally event_time, type, headers, key or key_base64,
+and null. A missing stream is created with the metadata_base64 and retention of its part, unless
+the part has "must_exist":true. A missing store is created if the commit can succeed in it.
 
 The exit code is 0 only if the commit is durable (and uploaded, with --ack bucket). It is 1 if
 a condition failed and 2 if FILE is invalid; in both cases nothing was appended. If the server's

@@ -3,6 +3,7 @@ package aofcmd
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -72,5 +73,36 @@ func TestBadTypesAndHeadersOnTheCommandLine(t *testing.T) {
 		`control character: "a\nb"`:    {"cat", "s", "--type", "a\nb"},
 	} {
 		c.fails(exitUsage, []string{says}, args...)
+	}
+}
+
+func TestExportImportAndSendKeepKeysAndNullValues(t *testing.T) {
+	t.Parallel()
+	want := []string{
+		`"key":"ann","data":"1"`, `"key":"","data":""`, `"key_base64":"/w==","null":true,"data":""`,
+		`"null":true,"data":""`, `"data":""`,
+	}
+	s := newShop(t)
+	s.okPipe(strings.Replace("{"+strings.Join(want, "}\n{")+"}", `true,"data":""`, "true", 1),
+		"append", "keyed", "--format", "json")
+	export := s.ok("cat", "keyed", "--format", "json")
+	s.okPipe(export, "append", "copy", "--format", "json")
+	s.ok(s.sending("keyed", "--once")...)
+	others := regexp.MustCompile(`\{"seq":\d+,("(event_)?time":"[^"]*",)+|\}`)
+	for what, got := range map[string]string{
+		"export": export, "import": s.ok("cat", "copy", "--format", "json"),
+		"send": s.centre.c.ok("cat", "keyed", "--format", "json"),
+	} {
+		if !slices.Equal(strings.Fields(others.ReplaceAllString(got, "")), want) {
+			t.Errorf("after the %s, the records are\n%s", what, got)
+		}
+	}
+	again := []string{"append", "copy", "--format", "json", "--expect-next", "1"}
+	s.wantFailure(s.pipe(strings.Replace(export, `"key":"",`, "", 1), again...), exitDamage, "from 2 on")
+	for line, says := range map[string]string{
+		`{"key":"a","key_base64":"YQ==","data":""}`: "both key and key_base64", `{"null":true,"data":"x"}`: "cannot have data",
+		`{"key":7,"data":""}`: "a number where a string", `{"null":"yes"}`: "true or false", `{"data":null}`: `"null":true`,
+	} {
+		s.wantFailure(s.pipe(line, "append", "copy", "--format", "json"), exitDamage, says)
 	}
 }

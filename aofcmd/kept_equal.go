@@ -24,10 +24,10 @@ var errEqual = errors.New("the stream has identical records")
 
 type fingerprint = [sha256.Size]byte
 
-// fingerprintOf is of a record's type and data. Its headers may differ between two attempts, as its event time may.
+// fingerprintOf is of a record's type, key and value. Its headers and event time may differ between two attempts.
 func fingerprintOf(r *aof.Record) fingerprint {
 	sum := sha256.Sum256(r.Data)
-	return sha256.Sum256(append(sum[:], r.Type...))
+	return sha256.Sum256(fmt.Appendf(sum[:], "%q %t %q %t", r.Type, r.Key != nil, r.Key, r.Null))
 }
 
 // learn notes the records that the stream has got between the takeover and the first attempt.

@@ -45,7 +45,7 @@ func (rs *records) add(e aof.Entry) error {
 		}
 	}
 	rs.entries = append(rs.entries, e)
-	if e.Type == "" && len(e.Headers) == 0 {
+	if e.Size() == len(e.Data) {
 		return nil
 	}
 	// The entry has a copy of its texts, and the store makes another one. A list of headers grows by doubling.

@@ -18,10 +18,18 @@ import (
 // longestHeaders is the length of Aof-Headers at most. By default, nginx refuses an answer whose head has over 4 KiB.
 const longestHeaders = 2 << 10
 
-// setLabels puts the type and the headers of a record into the head of an answer.
+// setLabels puts the type, key and headers of a record into the head of an answer.
 func setLabels(h http.Header, r *aof.Record) {
 	if r.Type != "" {
 		h.Set("Aof-Type", escaped(r.Type))
+	}
+	if key := escaped(string(r.Key)); len(key) > longestHeaders/4 {
+		h.Set("Aof-Key-Omitted", strconv.Itoa(len(r.Key)))
+	} else if r.Key != nil {
+		h.Set("Aof-Key", key)
+	}
+	if r.Null {
+		h.Set("Aof-Null", "true")
 	}
 	var pairs []string
 	for _, one := range r.Headers {

@@ -221,3 +221,15 @@ func TestAPageThatLooksForATypeEndsInTimeAndMovesOn(t *testing.T) {
 		bucket.SetScript(nil)
 	})
 }
+
+func TestTheHeadOfARecordHasItsKeyAndItsNullMark(t *testing.T) {
+	t.Parallel()
+	s := serve(t, aofhttp.Options{})
+	body := `{"records":[{"key":"a\r\nb","data":null,"null":true},{"key":"","data":""},{"data":""},` +
+		`{"key":"` + strings.Repeat("k", 513) + `","data":""}]}`
+	s.ask("POST", creating, body, "Content-Type", "application/vnd.aof.records+json").gives(201)
+	for i, want := range []string{`["a%0D%0Ab"] ["true"] []`, `[""] [] []`, `[] [] []`, `[] [] ["513"]`} {
+		h := s.ask("GET", fmt.Sprint(records, "/", i+1), "").gives(200).Header
+		equal(t, fmt.Sprintf("%q %q %q", h["Aof-Key"], h["Aof-Null"], h["Aof-Key-Omitted"]), want)
+	}
+}

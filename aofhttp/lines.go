@@ -106,6 +106,12 @@ func (a *linesAnswer) Record(r *aof.Record) {
 	} else {
 		out.Base64 = bytes.Clone(data)
 	}
+	if out.Null = r.Null; r.Key != nil && utf8.Valid(r.Key) {
+		out.Key = new(string(r.Key))
+	} else {
+		out.KeyBase64 = r.Key
+	}
+	a.size += escapedSize(r.Key)
 	if len(a.records) == 0 && len(r.Headers) > 0 { // those of 200 records could take many megabytes
 		out.Headers = map[string]string{}
 		for _, h := range r.Headers {

@@ -31,7 +31,8 @@ func (h *Handler) crosses(c *call) (asked bool) {
 	}
 	head.Set("Access-Control-Allow-Origin", origin)
 	head.Set("Access-Control-Expose-Headers", "Aof-First, Aof-Durable, Aof-Next, Aof-Cursor, Aof-First-Seq, Aof-Time, "+
-		"Aof-Event-Time, Aof-Type, Aof-Headers, Aof-Headers-Omitted, Aof-Repeated, Aof-Searched, Retry-After")
+		"Aof-Event-Time, Aof-Type, Aof-Headers, Aof-Headers-Omitted, Aof-Key, Aof-Key-Omitted, Aof-Null, "+
+		"Aof-Repeated, Aof-Searched, Retry-After")
 	if c.r.Method != http.MethodOptions || c.r.Header.Get("Access-Control-Request-Method") == "" {
 		return false
 	}

@@ -67,7 +67,7 @@ func (f *folder) add(r *aof.Record) {
 // does.
 func (f *folder) continues(r *aof.Record, borrows bool) bool {
 	l := &f.lines[len(f.lines)-1]
-	if l.damaged || r.Seq-l.first >= mostFolded || r.Type != "" {
+	if l.damaged || r.Seq-l.first >= mostFolded || standsAlone(r) {
 		return false
 	}
 	if logline.Continues(r.Data) {
@@ -80,7 +80,7 @@ func (f *folder) continues(r *aof.Record, borrows bool) bool {
 // begin adds a line for a record.
 func (f *folder) begin(r *aof.Record, own, borrows, follows bool) {
 	l := line{first: r.Seq, time: r.Time.UnixMicro(), own: own, borrowed: borrows}
-	l.rest = r.Type == "" && logline.Continues(r.Data)
+	l.rest = !standsAlone(r) && logline.Continues(r.Data)
 	switch {
 	case own:
 		l.time = r.EventTime.UnixMicro()
@@ -132,3 +132,6 @@ func smooth(lines []line, newer bool) {
 		lines[i].order = at
 	}
 }
+
+// standsAlone reports whether a record never continues the line before it, because that would hide its labels.
+func standsAlone(r *aof.Record) bool { return r.Type != "" || r.Key != nil || r.Null }

@@ -61,7 +61,7 @@ func (c *jsonCutter) Next() (record []byte, ok bool, err error) {
 		case int64(e.Size()) > c.limit:
 			return nil, false, tooLong(Line, number, c.limit)
 		}
-		c.eventTime, c.labels = e.EventTime, wire.Labels{Type: e.Type, Headers: e.Headers}
+		c.eventTime, c.labels = e.EventTime, wire.Labels(e)
 		return e.Data, true, nil
 	}
 }

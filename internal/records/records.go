@@ -63,7 +63,7 @@ type Cutter interface {
 	Next() (record []byte, ok bool, err error)
 	// EventTime is the event time of the record that Next returned last, or zero.
 	EventTime() time.Time
-	// Labels are the type and the headers of the record that Next returned last. Only JSON has any.
+	// Labels are the type, headers and key of the record that Next returned last. Only JSON has any.
 	Labels() wire.Labels
 	// Taken is the offset in the input after the record that Next returned last.
 	Taken() int64

@@ -18,6 +18,8 @@ const (
 	attrTimeBytes   = 12
 	attrHeader      = 0x83
 	attrType        = 0x85
+	attrKey         = 0x86
+	attrNull        = 0x87
 	attrFull        = math.MaxUint8 // a header goes on behind an attribute of this length
 )
 
@@ -43,6 +45,29 @@ func TypeBytes(typ string) int {
 // AppendType appends the attribute of a record's type, which has 1 to 255 bytes.
 func AppendType(dst []byte, typ string) []byte {
 	return append(append(dst, attrType, byte(len(typ))), typ...)
+}
+
+// KeyBytes is the size of a record's key and of its mark as null among its attributes. A nil key takes none.
+func KeyBytes(key []byte, null bool) (n int) {
+	if key != nil {
+		n = len(key) + attrHeaderBytes*max(1, (len(key)+attrFull-1)/attrFull)
+	}
+	if null {
+		n += attrHeaderBytes
+	}
+	return n
+}
+
+// AppendKey appends the attributes of a record's key, unless that is nil, and of its mark as null.
+func AppendKey(dst, key []byte, null bool) []byte {
+	for more := key != nil; more; more = len(key) > 0 {
+		n := min(len(key), attrFull)
+		dst, key = append(append(dst, attrKey, byte(n)), key[:n]...), key[n:]
+	}
+	if null {
+		dst = append(dst, attrNull, 0)
+	}
+	return dst
 }
 
 // RecordHeader is a header of a record, in the type of any package.
@@ -80,7 +105,9 @@ type Attributes struct {
 	Time    time.Time // the caller's; zero if the caller gave none
 	Type    []byte    // a part of the decoded bytes
 	Headers int       // how many DecodeHeaders returns
-	// Labels is the size of the type and the headers as they are stored.
+	HasKey  bool      // DecodeKey returns it
+	Null    bool
+	// Labels is the size of the type, the headers, the key and the mark as null, as they are stored.
 	Labels int
 }
 
@@ -118,6 +145,9 @@ func (a *Attributes) Decode(attrs []byte) error {
 			if lacks > 0 && !goesOn || goesOn && len(attrs) == 0 {
 				return errHeader
 			}
+		case typ == attrKey, typ == attrNull:
+			a.HasKey, a.Null = a.HasKey || typ == attrKey, a.Null || typ == attrNull
+			a.Labels += attrHeaderBytes + len(value)
 		case typ&attrOptional == 0:
 			return fmt.Errorf("attribute %d of a record: %w", typ, ErrVersion)
 		}
@@ -126,6 +156,18 @@ func (a *Attributes) Decode(attrs []byte) error {
 }
 
 var errHeader = fmt.Errorf("a header of a record: %w", ErrDamaged)
+
+// DecodeKey returns a copy of the key in attributes that were decoded without an error. It is never nil.
+func DecodeKey(attrs []byte) []byte {
+	key := []byte{}
+	for len(attrs) > 0 {
+		typ, value := attrs[0], attrs[attrHeaderBytes:][:attrs[1]]
+		if attrs = attrs[attrHeaderBytes+len(value):]; typ == attrKey {
+			key = append(key, value...)
+		}
+	}
+	return key
+}
 
 // DecodeHeaders returns copies of the headers in attributes that a has decoded without an error.
 func DecodeHeaders[H RecordHeader](a *Attributes, attrs []byte) []H {

@@ -127,3 +127,22 @@ func FuzzDecodeHeaders(f *testing.F) {
 		}
 	})
 }
+
+func TestAKeyOfAnyLengthComesBackBesideOtherAttributes(t *testing.T) {
+	if got := AppendKey(nil, []byte("ann"), true); string(got) != "\x86\x03ann\x87\x00" {
+		t.Errorf("the stored form is %q", got)
+	}
+	for n := -1; n < 3*attrFull+2; n++ {
+		var key []byte
+		if n >= 0 {
+			key = append([]byte{}, fill(n, 7)...)
+		}
+		null, before := n%2 == 0, AppendRecordHeader(nil, "h", "v")
+		attrs := AppendKey(before, key, null)
+		var a Attributes
+		if err := a.Decode(attrs); err != nil || a.HasKey != (key != nil) || a.Null != null || a.Labels != len(attrs) ||
+			!bytes.Equal(DecodeKey(attrs), key) || KeyBytes(key, null) != len(attrs)-len(before) {
+			t.Fatalf("a key of %d bytes gives %+v, %v", n, a, err)
+		}
+	}
+}

@@ -141,6 +141,8 @@ const (
 //	0x84  -  first in each record of a commit that has several: the record's index among them and their number, as
 //	         unsigned varints
 //	0x85  -  the record's type
+//	0x86  -  a part of the record's key, in order; the empty key is one empty attribute
+//	0x87  0  the record's value is null, and its payload is empty
 const (
 	// FrameHeaderBytes is the size of a frame's fixed header.
 	FrameHeaderBytes = 56

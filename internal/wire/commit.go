@@ -44,6 +44,9 @@ type Entry struct {
 	EventTime string  `json:"event_time,omitempty"`
 	Type      string  `json:"type,omitempty"`
 	Headers   Headers `json:"headers,omitempty"`
+	Key       *string `json:"key,omitempty"`
+	KeyBase64 []byte  `json:"key_base64,omitzero"`
+	Null      bool    `json:"null,omitempty"`
 }
 
 // Headers are those of a record. In JSON they are an object that keeps their order.
@@ -85,7 +88,7 @@ func ofCondition(c aof.Condition) Condition {
 }
 
 func ofEntry(e *aof.Entry) Entry {
-	out := Entry{Base64: e.Data, Type: e.Type, Headers: e.Headers}
+	out := Entry{Base64: e.Data, Type: e.Type, Headers: e.Headers, KeyBase64: e.Key, Null: e.Null}
 	if e.Data == nil {
 		out.Base64 = []byte{}
 	}

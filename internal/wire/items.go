@@ -19,6 +19,8 @@ const (
 	ItemTime    = 't' // the event time of the record that follows: seconds since 1970, 8 bytes, and nanoseconds, 4 bytes
 	ItemType    = 'y' // the type of the record that follows
 	ItemHeader  = 'h' // a header of the record that follows: the length of its name, 1 byte; the name; the value
+	ItemKey     = 'K' // the key of the record that follows
+	ItemNull    = 'N' // the record that follows has a null value
 	ItemCommit  = 'm' // in an answer, the aof.CommitRef of the record that follows: place, index, records, 8 bytes each
 	ItemData    = 'd' // a record to append
 	ItemRecord  = 'r' // a record of an answer: RecordHead, then its data
@@ -75,7 +77,7 @@ func AppendItemRecord(dst []byte, r *aof.Record, behind aof.Cursor) []byte {
 
 // AppendItemRecordHead is AppendItemRecord without the data, which has to follow.
 func AppendItemRecordHead(dst []byte, r *aof.Record, behind aof.Cursor) []byte {
-	dst = appendItemLabels(AppendItemTime(dst, r.EventTime), r.Type, r.Headers)
+	dst = appendItemKey(appendItemLabels(AppendItemTime(dst, r.EventTime), r.Type, r.Headers), r.Key, r.Null)
 	if c := &r.Commit; c.Records != 0 {
 		dst = binary.BigEndian.AppendUint64(AppendItemHead(dst, ItemCommit, ItemCommitBytes), c.Place)
 		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(c.Index)), uint64(c.Records))
@@ -120,12 +122,13 @@ func ParseItemRecord(b []byte, r *aof.Record, behind *aof.Cursor) error {
 
 // AppendItemEntry appends a record to append, with all that it has beside its data. It must have passed its Check.
 func AppendItemEntry(dst []byte, e *aof.Entry) []byte {
-	return AppendItem(appendItemLabels(AppendItemTime(dst, e.EventTime), e.Type, e.Headers), ItemData, e.Data)
+	dst = appendItemKey(appendItemLabels(AppendItemTime(dst, e.EventTime), e.Type, e.Headers), e.Key, e.Null)
+	return AppendItem(dst, ItemData, e.Data)
 }
 
 // ItemEntryBytes is how many bytes AppendItemEntry appends at most.
 func ItemEntryBytes(e *aof.Entry) int {
-	return (3+len(e.Headers))*ItemHeadBytes + ItemTimeBytes + e.Size()
+	return (5+len(e.Headers))*ItemHeadBytes + ItemTimeBytes + e.Size()
 }
 
 func appendItemLabels(dst []byte, typ string, headers []aof.Header) []byte {
@@ -139,11 +142,23 @@ func appendItemLabels(dst []byte, typ string, headers []aof.Header) []byte {
 	return dst
 }
 
+func appendItemKey(dst, key []byte, null bool) []byte {
+	if key != nil {
+		dst = AppendItem(dst, ItemKey, key)
+	}
+	if null {
+		dst = AppendItemHead(dst, ItemNull, 0)
+	}
+	return dst
+}
+
 // Before gathers the items that stand before a record and belong to it. The zero value has none.
 type Before struct {
 	time     time.Time
 	typ      string
 	headers  []aof.Header
+	key      []byte
+	null     bool
 	commit   aof.CommitRef
 	bytes    int    // of the headers
 	some     bool   // an item was taken
@@ -175,6 +190,15 @@ func (b *Before) Take(kind byte, content []byte) (taken bool, err error) {
 		}
 		text := string(content[1:])
 		b.headers = append(b.headers, aof.Header{Name: text[:content[0]], Value: text[content[0]:]})
+	case ItemKey:
+		if b.key != nil {
+			return true, errors.New("it is the second key of one record")
+		} else if len(content) > aof.MaxKey {
+			return true, fmt.Errorf("%w: a record's key can have at most %d bytes", aof.ErrTooLarge, aof.MaxKey)
+		}
+		b.key = append([]byte{}, content...)
+	case ItemNull:
+		b.null = true
 	default:
 		return false, nil
 	}
@@ -205,14 +229,14 @@ func (b *Before) Waits() bool { return b.some }
 
 // Entry returns the entry of an ItemData with the items before it, and begins anew. The entry is not checked.
 func (b *Before) Entry(data []byte) aof.Entry {
-	e := aof.Entry{Data: data, EventTime: b.time, Type: b.typ, Headers: b.headers}
+	e := aof.Entry{Data: data, EventTime: b.time, Type: b.typ, Headers: b.headers, Key: b.key, Null: b.null}
 	b.Reset()
 	return e
 }
 
 // Fill gives the record of an ItemRecord the items before it, and begins anew.
 func (b *Before) Fill(r *aof.Record) {
-	r.EventTime, r.Type, r.Headers, r.Commit = b.time, b.typ, b.headers, b.commit
+	r.EventTime, r.Type, r.Headers, r.Key, r.Null, r.Commit = b.time, b.typ, b.headers, b.key, b.null, b.commit
 	b.Reset()
 }
 

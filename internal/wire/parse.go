@@ -69,12 +69,17 @@ func DecodeRecord(dec *json.Decoder, more func(name json.Token) (known bool, err
 		known := true
 		switch name {
 		case "data":
-			var text *string
-			if err = dec.Decode(&text); err == nil && text != nil {
-				e.Data = []byte(*text)
-			}
+			e.Data, err = decodeText(dec)
 		case "data_base64":
 			err = dec.Decode(&e.Data)
+		case "key":
+			e.Key, err = decodeText(dec)
+		case "key_base64":
+			err = dec.Decode(&e.Key)
+		case "null":
+			if dec.Decode(&e.Null) != nil {
+				err = errors.New(`its field "null" must be true or false`)
+			}
 		case "event_time":
 			e.EventTime, err = decodeTime(dec)
 		case "type":
@@ -96,14 +101,31 @@ func DecodeRecord(dec *json.Decoder, more func(name json.Token) (known bool, err
 	if _, err := dec.Token(); err != nil {
 		return e, noJSON(err)
 	}
+	return e, checkFields(&e, seen)
+}
+
+// checkFields checks an entry that was read from the fields in seen.
+func checkFields(e *aof.Entry, seen map[json.Token]bool) error {
 	const either = "it must have either data or data_base64"
-	switch {
-	case !seen["data"] && !seen["data_base64"] && (seen["type"] || seen["headers"]): // many programs' JSON has these
-		return e, ForeignError(either)
+	switch lacks := !seen["data"] && !seen["data_base64"]; {
+	case seen["key"] && seen["key_base64"]:
+		return errors.New("it has both key and key_base64")
+	case e.Null && e.Data == nil:
+	case lacks && (seen["type"] || seen["headers"] || seen["key"]): // many programs' JSON has these
+		return ForeignError(either)
 	case seen["data"] == seen["data_base64"] || e.Data == nil:
-		return e, errors.New(either)
+		return errors.New(either + `, or "null":true`)
 	}
-	return e, e.Check()
+	return e.Check()
+}
+
+// decodeText reads a string as bytes. Only null gives nil.
+func decodeText(dec *json.Decoder) ([]byte, error) {
+	var text *string
+	if err := dec.Decode(&text); err != nil || text == nil {
+		return nil, err
+	}
+	return []byte(*text), nil
 }
 
 // decodeHeaders reads an object of texts, in its order. null is no headers.
@@ -236,11 +258,9 @@ func escaped(digits []byte) rune {
 	return rune(n)
 }
 
-// Labels are the type and the headers of a record, for a package that does not import package aof.
-type Labels struct {
-	Type    string
-	Headers []aof.Header
-}
+// Labels is an entry of which only the type, headers, key and mark as null count. It is for a package that does not
+// import package aof.
+type Labels aof.Entry
 
 // ParseLabels returns a checked entry without data that has a type, and headers that are given as NAME=VALUE.
 func ParseLabels(typ string, headers []string) (aof.Entry, error) {

@@ -25,6 +25,10 @@ type Record struct {
 	Headers map[string]string `json:"headers,omitempty"` // written in the order of the record
 	Commit  *RecordCommit     `json:"commit,omitempty"`
 
+	Key       *string `json:"key,omitempty"`
+	KeyBase64 []byte  `json:"key_base64,omitempty"` // when the key is not valid UTF-8
+	Null      bool    `json:"null,omitempty"`       // the data is empty, and stands for no value
+
 	Data   *string `json:"data,omitempty"`
 	Base64 []byte  `json:"data_base64,omitempty"` // when the data is not valid UTF-8
 	Cursor string  `json:"cursor,omitempty"`      // behind the record, when it was asked for
@@ -61,20 +65,27 @@ func AppendRecord(dst []byte, stream uint32, r *aof.Record, cursor string) []byt
 		dst = strconv.AppendInt(append(dst, `,"index":`...), int64(c.Index), 10)
 		dst = append(strconv.AppendInt(append(dst, `,"records":`...), int64(c.Records), 10), '}')
 	}
-	if utf8.Valid(r.Data) {
-		dst = append(dst, `,"data":`...)
-		dst = appendText(dst, r.Data)
-	} else {
-		dst = append(dst, `,"data_base64":"`...)
-		dst = base64.StdEncoding.AppendEncode(dst, r.Data)
-		dst = append(dst, '"')
+	if r.Key != nil {
+		dst = appendBytes(append(dst, `,"key`...), r.Key)
 	}
+	if r.Null {
+		dst = append(dst, `,"null":true`...)
+	}
+	dst = appendBytes(append(dst, `,"data`...), r.Data)
 	if cursor != "" {
 		dst = append(dst, `,"cursor":"`...)
 		dst = append(dst, cursor...)
 		dst = append(dst, '"')
 	}
 	return append(dst, '}', '\n')
+}
+
+// appendBytes ends the name of a field, with _base64 unless b is UTF-8, and appends b as its value.
+func appendBytes(dst, b []byte) []byte {
+	if utf8.Valid(b) {
+		return appendText(append(dst, `":`...), b)
+	}
+	return append(base64.StdEncoding.AppendEncode(append(dst, `_base64":"`...), b), '"')
 }
 
 // AppendLabels appends the fields "type" and "headers" to an object, each behind a comma, unless it is empty.
@@ -93,14 +104,18 @@ func AppendLabels(dst []byte, typ string, headers []aof.Header) []byte {
 	return dst
 }
 
-// MostLabels is how many bytes the type, the headers and the commit of a record take at most, in JSON or as items.
+// MostLabels is how many bytes the type, headers, key and commit of a record take at most, in JSON or as items.
 func MostLabels(r *aof.Record) int {
 	n := len(r.Type)
 	for _, h := range r.Headers {
 		n += len(h.Name) + len(h.Value) + 1
 	}
 	const commit = len(`,"commit":{"place":,"index":,"records":}`) + 3*20
-	return n*MostEscaped + min(n, 1)*len(`,"type":"","headers":{}`) + min(r.Commit.Records, 1)*commit
+	n = n*MostEscaped + min(n, 1)*len(`,"type":"","headers":{}`) + min(r.Commit.Records, 1)*commit
+	if r.Key != nil || r.Null {
+		n += len(r.Key)*MostEscaped + len(`,"key_base64":"","null":true`)
+	}
+	return n
 }
 
 // AppendNamed is AppendRecord for a record among those of other streams.
@@ -226,5 +241,6 @@ var escapes = func() (letters [256]byte) {
 // Same reports whether the record is the one that an append of the entry makes.
 func Same(r *aof.Record, e *aof.Entry) bool {
 	return bytes.Equal(r.Data, e.Data) && r.EventTime.Equal(e.EventTime) && r.Type == e.Type &&
-		slices.Equal(r.Headers, e.Headers)
+		slices.Equal(r.Headers, e.Headers) && bytes.Equal(r.Key, e.Key) && (r.Key == nil) == (e.Key == nil) &&
+		r.Null == e.Null
 }

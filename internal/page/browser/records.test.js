@@ -338,6 +338,20 @@ test('keys lead through the lists', async () => {
   await close(page);
 });
 
+test('keys and null values are shown as text', async () => {
+  const records = [{key: '<b>ann</b>', data: 'one'}, {key: '', data: ''}, {key_base64: '/w==', null: true}, {data: ''}];
+  const headers = {'Content-Type': 'application/vnd.aof.records+json'};
+  await server.ask('v1/streams/keyed/records?create=true', {method: 'POST', body: JSON.stringify({records}), headers});
+  const page = await open(server, 'records/keyed');
+  const labels = [];
+  for (const row of await page.locator('.records > li').all()) {
+    await unfold(row);
+    labels.push(await row.locator('.labels > *').allTextContents());
+  }
+  assert.deepEqual(labels, [['Key <b>ann</b>'], ['Empty key'], ['Key in base64 /w==', 'Null value'], []]);
+  await close(page);
+});
+
 test('a type and headers are shown as text, and many of them on request', async () => {
   const many = Object.fromEntries(Array.from({length: 200}, (_, i) => [`n${i}`, 'v'.repeat(100)]));
   const records = [

@@ -37,7 +37,7 @@ function summary(line, {text, isHit, columns}) {
   const rows = line.records.map((r) => textOf(r) === null ? `(${size(r.bytes ?? atob(r.data_base64).length)}, binary)`
     : textOf(r));
   const [first] = line.records;
-  const head = oneRow([first.type, brief(rows[0], line.time) ?? withoutTime(rows[0], line.time)].filter(Boolean).join(' ')) || '(empty)';
+  const head = oneRow([first.type, brief(rows[0], line.time) ?? withoutTime(rows[0], line.time)].filter(Boolean).join(' ')) || (first.null ? '(null)' : '(empty)');
   const find = (row) => text ? row.search(pattern(text)) : -1;
   const row = [head, ...rows.slice(1).map(oneRow)].find((r) => find(r) >= 0);
   if (!row && isHit && line.records.some((r) => r.bytes)) {
@@ -102,14 +102,17 @@ function rest(line, r, view, draw) {
   return el('p.small', null, `The first ${size(lengthOf(r))} of ${size(r.bytes)}. `, r.opened ? null : [more, ' · '], save);
 }
 
-// The type and the headers of a record, or null if it has neither.
+// The type, key and headers of a record, or null if it has none of them.
 function labels(r) {
   const headers = Object.entries(r.headers ?? {});
-  if (!r.type && !headers.length) return null;
+  const key = r.key_base64 === undefined ? r.key : r.key_base64, name = r.key_base64 === undefined ? 'Key' : 'Key in base64';
+  if (!r.type && !headers.length && key === undefined && !r.null) return null;
   const oneLine = (text) => given(text.replaceAll('\n', '\u240a'));
   const header = ([name, value]) => el('span', null, given(name), ': ', oneLine(value));
-  const all = el('p.small.labels', null, r.type ? el('strong', null, given(r.type)) : null, headers.map(header));
-  const long = headers.length > 8 || headers.flat().join('').length > 400;
+  const keyed = key === undefined ? null : el('span', null, el('em', null, key ? `${name} ` : 'Empty key'), key ? oneLine(key) : null);
+  const all = el('p.small.labels', null, r.type ? el('strong', null, given(r.type)) : null, keyed,
+    r.null ? el('em', null, 'Null value') : null, headers.map(header));
+  const long = headers.length > 8 || headers.flat().join('').length + (key?.length ?? 0) > 400;
   if (!long) return all;
-  return el('details', null, el('summary.small', null, r.type ? [given(r.type), ', '] : null, many(headers.length, 'header')), all);
+  return el('details', null, el('summary.small', null, r.type ? [given(r.type), ', '] : null, keyed ? 'key, ' : null, many(headers.length, 'header')), all);
 }
