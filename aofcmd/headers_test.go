@@ -100,8 +100,11 @@ func TestExportImportAndSendKeepKeysAndNullValues(t *testing.T) {
 	again := []string{"append", "copy", "--format", "json", "--expect-next", "1"}
 	s.wantFailure(s.pipe(strings.Replace(export, `"key":"",`, "", 1), again...), exitDamage, "from 2 on")
 	for line, says := range map[string]string{
-		`{"key":"a","key_base64":"YQ==","data":""}`: "both key and key_base64", `{"null":true,"data":"x"}`: "cannot have data",
-		`{"key":7,"data":""}`: "a number where a string", `{"null":"yes"}`: "true or false", `{"data":null}`: `"null":true`,
+		`{"key":"a","key_base64":"YQ==","data":""}`: "both key and key_base64",
+		`{"null":true,"data":"x"}`:                  "cannot have data",
+		`{"key":7,"data":""}`:                       "a number where a string",
+		`{"null":"yes"}`:                            "true or false",
+		`{"data":null}`:                             `"null":true`,
 	} {
 		s.wantFailure(s.pipe(line, "append", "copy", "--format", "json"), exitDamage, says)
 	}

@@ -163,7 +163,8 @@ func (r *fetchedRecord) UnmarshalJSON(b []byte) error {
 		return true, dec.Decode(cmp.Or[any](into, new(json.RawMessage)))
 	})
 	rec.Seq, rec.Time = at.Record.Seq, rec.Time.Local() //nolint:gosmopolitan // as a store returns it
-	rec.Data, rec.EventTime, rec.Type, rec.Headers, rec.Key, rec.Null = e.Data, e.EventTime, e.Type, e.Headers, e.Key, e.Null
+	rec.Data, rec.EventTime, rec.Type, rec.Headers = e.Data, e.EventTime, e.Type, e.Headers
+	rec.Key, rec.Null = e.Key, e.Null
 	*r = fetchedRecord(rec.WithPosition(at))
 	return err
 }

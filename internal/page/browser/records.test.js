@@ -339,7 +339,7 @@ test('keys lead through the lists', async () => {
 });
 
 test('keys and null values are shown as text', async () => {
-  const records = [{key: '<b>ann</b>', data: 'one'}, {key: '', data: ''}, {key_base64: '/w==', null: true}, {data: ''}];
+  const records = [{key: '<b>ann</b>', data: 'one'}, {key: '', data: ''}, {key_base64: '/w==', null: true}, {data: 'four'}];
   const headers = {'Content-Type': 'application/vnd.aof.records+json'};
   await server.ask('v1/streams/keyed/records?create=true', {method: 'POST', body: JSON.stringify({records}), headers});
   const page = await open(server, 'records/keyed');
