@@ -136,9 +136,12 @@ func (c *consuming) report(err error) {
 func (c *consuming) patiently(ctx context.Context, call func(context.Context) error) error {
 	for pause := (backoff{next: 100 * time.Millisecond, most: 10 * time.Second}); ; {
 		attempt, cancel := context.WithCancel(ctx)
-		limit := time.AfterFunc(callWait, cancel) // with a deadline, a client would not report a wrong address
+		limit := time.AfterFunc(callWait, cancel)    // with a deadline, a client would not report a wrong address
+		if _, embedded := c.log.(*Store); embedded { // it loses no call, and a follower rightly waits for its promotion
+			limit.Stop()
+		}
 		err := call(attempt)
-		if !limit.Stop() && errors.Is(err, context.Canceled) && ctx.Err() == nil {
+		if limit.Stop(); attempt.Err() != nil && errors.Is(err, context.Canceled) && ctx.Err() == nil {
 			err = errCallUnanswered
 		}
 		cancel()

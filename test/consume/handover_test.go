@@ -133,3 +133,28 @@ func TestAConsumerGetsTheDefaultOfAPairWhenItsStoreBecomesOne(t *testing.T) {
 		}
 	})
 }
+
+func TestAConsumerOnAFollowerWaitsWithoutComplaint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket, _ := kit.WithBucket()
+		member := func(name string) *aof.Store {
+			d := aoftest.NewDisk(t)
+			o := d.Options(&aof.Options{Cold: bucket, Lease: time.Minute, Name: name})
+			s, err := aof.OpenOrFollow(t.Context(), d.Path(), o)
+			kit.Expect(t, "open", err, nil)
+			kit.PassTime(time.Minute)
+			return s
+		}
+		leader, follower, o := member("a"), member("b"), on("in")
+		o.OnError = func(err error) { t.Error(err) }
+		s := &site{t: t, Log: follower, store: leader}
+		stop := s.run("c", o, copyTo("out"))
+		s.add("in", "1")
+		kit.PassTime(5 * time.Minute)
+		kit.Expect(t, "close", leader.Close(), nil)
+		kit.PassTime(2 * time.Minute)
+		s.store = follower
+		s.has("out", "1")
+		kit.Expect(t, "stop", errors.Join(stop(), follower.Close()), nil)
+	})
+}
