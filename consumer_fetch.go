@@ -24,7 +24,7 @@ type Session struct {
 	// Timeout is how long the session stays active after each call, from 100 ms to an hour; 0 means
 	// DefaultSessionTimeout.
 	Timeout time.Duration
-	// Wait limits how long Fetch waits for its turn and for a new record; 0 means until the context ends.
+	// Wait limits how long Fetch waits to become active and for a new record; 0 means until the context ends.
 	Wait time.Duration
 	// Options is set by Consume, to a hash of its options. Unless it is 0, the active session gets ErrMismatch if the
 	// consumer has others.

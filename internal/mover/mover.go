@@ -149,7 +149,7 @@ func (m *Mover) plan(p *porter, r *retries) sched.Next {
 	}
 	s, again := m.state(p, r)
 	if owns && s.Claimed {
-		_ = m.Bucket.Home.Save() // if this fails, the next life begins its wait anew
+		_ = m.Bucket.Home.Save() // if this fails, the next instance begins its wait again
 	}
 	if move := Plan(s, p.does); move.Kind != Rest {
 		return sched.Next{Job: func() { m.do(move, r) }}

@@ -44,7 +44,7 @@ func everything(c *catalog.Catalog) sched.Checkpoint {
 	return sched.Checkpoint{Upto: c.LastSeq(), Claim: true}
 }
 
-// Leads reports whether this life has taken the bucket, and another machine could restore the store from it.
+// Leads reports whether this instance has claimed the bucket, and another machine could restore the store from it.
 func (m *Mover) Leads() bool {
 	status := m.Sched.Status()
 	return status.Claimed && status.Shipped > 0

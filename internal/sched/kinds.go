@@ -6,7 +6,7 @@ type ActionKind uint8
 // The kinds of action whose results the mover reads, each with the reason for it. The coordinator defines the others.
 const (
 	Sleep    ActionKind = iota // do nothing until something changes
-	Activate                   // the first append of this life waits
+	Activate                   // the first append of this instance waits
 	Prepare                    // appends will soon need another file
 	Seal                       // a file is complete
 	Cut                        // a sealed file is in no pack yet, or its pack has no intact copy
