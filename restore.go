@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -193,6 +194,15 @@ func (r *restore) fill(ctx context.Context, head cold.Head, k *shipped.Known) er
 	if err != nil {
 		return err
 	}
+	if err = r.rebuild(ctx, head, taken, k); errors.Is(err, ErrCorrupt) || errors.Is(err, cold.ErrDamaged) {
+		// A later owner deletes what it does not need, so an object is missing only while the bucket is still ours.
+		return cmp.Or(r.source.Patiently(ctx, func() error { return r.bucket.Holds(ctx) }), err)
+	}
+	return err
+}
+
+// rebuild makes the store in the directory. taken is the manifest that took the bucket.
+func (r *restore) rebuild(ctx context.Context, head, taken cold.Head, k *shipped.Known) (err error) {
 	// The former owner may have shipped until the takeover. If it has not, the catalog needs the same objects as
 	// before: an object is given up only after a decision about it was shipped.
 	if !tellsTheSame(&taken, &head) {

@@ -75,3 +75,26 @@ func TestWhatIsUploadedUntilTheBucketIsTaken(t *testing.T) {
 		kit.Expect(t, "upload of the former owner", s.Upload(kit.Ctx), aof.ErrFenced)
 	})
 }
+
+// A second restore can take the bucket, and delete objects, while the first still needs them. The bucket is intact.
+func TestARestoreThatAnotherOvertakesIsFenced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket := objecttest.NewMemory()
+		_, s, st, _ := kit.Frozen(t, kit.Cold(bucket))
+		slow := &meanwhile{Store: bucket}
+		slow.take = func() {
+			kit.Fill(t, st, 50, 800) // so that the bucket is listed again after it was taken
+			kit.Expect(t, "upload", s.Upload(kit.Ctx), nil)
+			slow.do = func() {
+				d := aoftest.NewDisk(t)
+				_, err := aof.Restore(kit.Ctx, d.Path(), bucket, &aof.RestoreOptions{FS: d.Options(nil).FS})
+				kit.Expect(t, "the second restore", err, nil)
+				second := d.Open(kit.Cold(bucket))
+				kit.Expect(t, "adopt", second.AdoptBucket(kit.Ctx), nil)
+				kit.Expect(t, "forget", second.Forget(kit.Ctx, "s", aof.ForgetOptions{}), nil)
+			}
+		}
+		_, err := aof.Restore(kit.Ctx, t.TempDir(), slow, nil)
+		kit.Expect(t, "the first restore", err, aof.ErrFenced)
+	})
+}
