@@ -120,21 +120,32 @@ func (s *Store) commit(ctx context.Context, m *committing) (Receipt, error) {
 	if err == nil {
 		err = cmp.Or(wr.uploads.checkAck(ack), m.bind(wr, state.OriginOf(ctx)))
 	}
-	if err == nil && m.table != nil {
-		err = m.table.load(ctx)
-	}
 	if err != nil {
 		return Receipt{}, err
 	}
-	m.began = time.Now()
+	a, err := m.enter(ctx)
+	if err != nil {
+		return Receipt{}, err
+	}
+	return m.receipt(), a.wait(ctx, ack)
+}
+
+// enter has the commit accepted, or recognised as a repeat. It waits under backpressure.
+func (m *committing) enter(ctx context.Context) (accepted, error) {
+	if m.table != nil {
+		if err := m.table.load(ctx); err != nil {
+			return accepted{}, err
+		}
+	}
+	j, began := m.store.journal, time.Now()
 	t, err := m.try(nil)
 	if err != nil {
 		// The line ends a wait when its lane is deleted. A commit goes by names, so it waits as no stream's.
-		if t, err = inLine(ctx, wr.journal, wr.journal.Lane(0), err, m.try); err != nil {
-			return Receipt{}, err
+		if t, err = inLine(ctx, j, j.Lane(0), err, m.try); err != nil {
+			return accepted{}, err
 		}
 	}
-	return m.await(ctx, t, ack)
+	return m.accepted(t, began), nil
 }
 
 // committing is a Commit on its way into the journal. It is the ledger.Streams of that commit.
@@ -144,7 +155,8 @@ type committing struct {
 	asked      *Commit
 	conditions conditions
 	only       *Stream // the stream of a Batch, which a later stream of its name must not replace
-	began      time.Time
+
+	creates func(*catalog.Catalog) error // may plan further streams with addEmpty; called by Find
 
 	// all has the state records, if any, and then the parts that were asked for. The state comes first, so that
 	// Store.End is the position of a record that readers see.
@@ -300,7 +312,7 @@ func (m *committing) accept(w *journal.Waiter) (journal.Ticket, error) {
 func (m *committing) Find(c *catalog.Catalog) ([]catalog.Created, error) {
 	j := m.store.journal
 	m.conditions.find(c, j)
-	m.streams, m.decisions = nil, nil
+	m.streams, m.decisions, m.empty = nil, nil, nil
 	var made map[string]*Stream
 	parts := m.parts()
 	for i, p := range m.asked.Append {
@@ -322,6 +334,11 @@ func (m *committing) Find(c *catalog.Catalog) ([]catalog.Created, error) {
 			made[p.Stream] = m.add(c, p.Stream, p.Options)
 		}
 		parts[i].Lane, m.createdMs[i] = made[p.Stream].lane, made[p.Stream].created.UnixMilli()
+	}
+	if m.creates != nil {
+		if err := m.creates(c); err != nil {
+			return nil, err
+		}
 	}
 	if t := m.table; t != nil {
 		if s := t.stream.Load(); s != nil {

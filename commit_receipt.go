@@ -2,6 +2,7 @@ package aof
 
 import (
 	"context"
+	"time"
 
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/journal"
@@ -81,46 +82,71 @@ func (m *committing) streamOf(i int, ordinal uint32) (name string, identity uint
 	return name, 0
 }
 
-// await returns the receipt when the commit, or the one that it repeats, has reached the level ack.
-func (m *committing) await(ctx context.Context, t journal.Ticket, ack Ack) (Receipt, error) {
-	s, done := m.store, m.receipt()
-	if ack == AckAccepted {
-		return done, nil
-	}
-	unsettled := func(durable bool, err error) (Receipt, error) {
-		e := &UnsettledError{Durable: durable, Err: err}
-		if len(done.Parts) > 0 {
-			e.First, e.Last = done.Parts[0].First, done.Parts[0].Last
-		}
-		return done, e
-	}
-	var err error
+// repeat makes the commit a repeat of one with these parts, whose state record the table has already.
+func (m *committing) repeat(parts ...state.Part) {
+	m.first = &state.Found{Receipt: state.Receipt{Parts: parts}, Seq: m.table.Position().At.Seq}
+}
+
+// accepted is a commit that was accepted, or the one that it repeats. It does not refer to the records' memory.
+type accepted struct {
+	store    *writer
+	ticket   journal.Ticket // unless repeated is set
+	repeated bool
+	began    time.Time // zero if the wait is not to be measured
+	parts    []state.Part
+	state    *journal.Lane // nil without a state record
+	stateSeq uint64
+}
+
+func (m *committing) accepted(t journal.Ticket, began time.Time) accepted {
+	a := accepted{store: m.store, ticket: t, began: began, parts: m.result().Parts, stateSeq: m.stateSeq}
 	if m.first != nil {
-		m.stateSeq = m.first.Seq
-		err = s.journal.WaitDurable(ctx, m.table.find().lane, m.stateSeq)
-	} else {
-		err = s.journal.Wait(ctx, t)
+		a.repeated, a.stateSeq = true, m.first.Seq
+	}
+	if a.stateSeq != 0 {
+		a.state = m.table.find().lane
+	}
+	return a
+}
+
+// wait returns when the commit has reached the level ack. Its error is an *UnsettledError.
+func (a accepted) wait(ctx context.Context, ack Ack) (err error) {
+	s := a.store
+	unsettled := func(durable bool, err error) error {
+		e := &UnsettledError{Durable: durable, Err: err}
+		if len(a.parts) > 0 {
+			e.First, e.Last = Seq(a.parts[0].First), Seq(a.parts[0].First)+Seq(a.parts[0].Records)-1
+		}
+		return e
+	}
+	switch {
+	case ack == AckAccepted:
+		return nil
+	case !a.repeated:
+		err = s.journal.Wait(ctx, a.ticket)
+	case a.state != nil:
+		err = s.journal.WaitDurable(ctx, a.state, a.stateSeq)
 	}
 	if err != nil {
 		return unsettled(false, translate(err))
 	}
-	if !m.began.IsZero() {
-		s.appendTime.Since(m.began)
+	if !a.began.IsZero() {
+		s.appendTime.Since(a.began)
 	}
 	if ack != AckBucket {
-		return done, nil
+		return nil
 	}
 	var ranges []catalog.Range
-	for _, p := range m.result().Parts {
+	for _, p := range a.parts {
 		ranges = append(ranges, catalog.Range{Ordinal: p.Ordinal, First: p.First, Last: p.First + uint64(p.Records) - 1})
 	}
-	if m.table != nil {
-		ranges = append(ranges, catalog.Range{Ordinal: m.table.find().lane.Ordinal, First: m.stateSeq, Last: m.stateSeq})
+	if a.state != nil {
+		ranges = append(ranges, catalog.Range{Ordinal: a.state.Ordinal, First: a.stateSeq, Last: a.stateSeq})
 	}
 	for _, r := range ranges {
 		if err := s.uploads.wait(ctx, r); err != nil {
 			return unsettled(true, err)
 		}
 	}
-	return done, nil
+	return nil
 }

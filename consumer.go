@@ -96,6 +96,8 @@ const stalledAfter = 5 * time.Minute
 func checkConsumerName(name string) error {
 	if name == "" {
 		return invalidf("the name of the consumer is empty")
+	} else if strings.HasPrefix(name, KafkaGroupPrefix) {
+		return invalidf("names that begin with %q are reserved for Kafka groups", KafkaGroupPrefix)
 	}
 	return checkLabel("the name of a consumer", name, MaxConsumerName)
 }
@@ -234,6 +236,8 @@ func (s *Store) ResetConsumer(ctx context.Context, name string, to Start) error 
 	wr, err := s.leader(ctx)
 	if err != nil {
 		return err
+	} else if group, is := strings.CutPrefix(name, KafkaGroupPrefix); is {
+		return kafkaEngine{s}.moveGroup(ctx, group, &to)
 	}
 	at, err := wr.startAt(ctx, to)
 	if err != nil {
@@ -250,15 +254,18 @@ func (s *Store) DeleteConsumer(ctx context.Context, name string) error {
 	wr, err := s.leader(ctx)
 	if err != nil {
 		return err
+	} else if group, is := strings.CutPrefix(name, KafkaGroupPrefix); is {
+		return kafkaEngine{s}.moveGroup(ctx, group, nil)
 	}
 	return wr.consumers.changeExisting(ctx, name, func(consumer) *consumerItem {
 		return &consumerItem{Name: name, Deleted: true}
 	})
 }
 
-// Consumers describes the consumers, sorted by name. To find their lag, it may read a record of each of their streams.
+// Consumers describes the consumers and the Kafka groups (see KafkaGroupPrefix), sorted by name. To find their lag, it
+// may read a record of each of their streams.
 func (s *Store) Consumers(ctx context.Context) ([]ConsumerInfo, error) {
-	return onInstance(ctx, s, func(in *instance) ([]ConsumerInfo, error) {
+	all, err := onInstance(ctx, s, func(in *instance) ([]ConsumerInfo, error) {
 		if err := in.use(ctx); err != nil {
 			return nil, err
 		} else if in.writer != nil {
@@ -266,6 +273,12 @@ func (s *Store) Consumers(ctx context.Context) ([]ConsumerInfo, error) {
 		}
 		return newConsumers(in.readState, in.opts, nil).describe(ctx, in.reader)
 	})
+	for i := range all {
+		if group, is := strings.CutPrefix(all[i].Name, KafkaGroupPrefix); is {
+			all[i].Active = s.isActiveGroup(group)
+		}
+	}
+	return all, err
 }
 
 // Consumers is like [Store.Consumers] for the view. It does not know which consumers are active.
@@ -281,7 +294,7 @@ func (cs *consumers) describe(ctx context.Context, open openReader) ([]ConsumerI
 	}
 	all := cs.all()
 	if len(all) == 0 {
-		return nil, nil
+		return cs.kafkaTable(cs.opts).describe(ctx, nil, cs.opts)
 	}
 	var streams []catalog.Named
 	cs.ledger.Read(func(c *catalog.Catalog) { streams = c.Names() })
@@ -308,8 +321,7 @@ func (cs *consumers) describe(ctx context.Context, open openReader) ([]ConsumerI
 		info.Stalled = info.Err != nil || min(info.Lag, now.Sub(info.Moved)) >= stalledAfter
 		infos[i] = info
 	}
-	slices.SortFunc(infos, func(a, b ConsumerInfo) int { return strings.Compare(a.Name, b.Name) })
-	return infos, nil
+	return cs.kafkaTable(cs.opts).describe(ctx, infos, cs.opts)
 }
 
 // oldestUnhandled returns the time of the first record after a consumer's position, or the zero time. It searches only

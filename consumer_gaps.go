@@ -74,22 +74,11 @@ func (cs *consumers) exactPlace(ctx context.Context, id recordID, s *catalog.Str
 	cs.mu.Lock()
 	place, known := cs.places[id]
 	cs.mu.Unlock()
-	l := cs.journal.Lane(id.ordinal)
 	if known {
 		return place, nil
-	} else if l == nil {
-		return 0, ErrNotFound
 	}
-	o := ReaderOptions{From: Seq(id.seq), To: Seq(id.seq)}
-	r, err := newReader(ctx, cs.journal, cs.ledger, l, s.Name, s.CreatedMs, o, cs.fetches, nil)
+	_, place, err := cs.readOne(ctx, id, s)
 	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = r.Close() }() // which never fails
-	if id.seq >= uint64(bounds(cs.journal, l).Next) {
-		return 0, ErrInvalid // Next would wait for an append
-	}
-	if _, err := r.Next(ctx); err != nil {
 		return 0, err
 	}
 	cs.mu.Lock()
@@ -97,8 +86,26 @@ func (cs *consumers) exactPlace(ctx context.Context, id recordID, s *catalog.Str
 	if len(cs.places) >= mostCached {
 		clear(cs.places)
 	}
-	cs.places[id] = max(r.place, 1)
+	cs.places[id] = max(place, 1)
 	return cs.places[id], nil
+}
+
+// readOne returns the time and the global position of a record of the stream s.
+func (l *readState) readOne(ctx context.Context, id recordID, s *catalog.StreamState) (time.Time, uint64, error) {
+	lane := l.journal.Lane(id.ordinal)
+	if lane == nil {
+		return time.Time{}, 0, ErrNotFound
+	} else if id.seq >= uint64(bounds(l.journal, lane).Next) {
+		return time.Time{}, 0, ErrInvalid // Next would wait for an append
+	}
+	o := ReaderOptions{From: Seq(id.seq), To: Seq(id.seq)}
+	r, err := newReader(ctx, l.journal, l.ledger, lane, s.Name, s.CreatedMs, o, l.fetches, nil)
+	if err != nil {
+		return time.Time{}, 0, err
+	}
+	defer func() { _ = r.Close() }() // which never fails
+	rec, err := r.Next(ctx)
+	return rec.Time, r.place, err
 }
 
 // trimPlace prepares the trim of a stream's records up to last. Its result gives catalog.Trimmed.Place within the

@@ -14,7 +14,6 @@ import (
 	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/journal"
 	"github.com/aof2/aof/internal/mark"
-	"github.com/aof2/aof/internal/state"
 	"github.com/aof2/aof/internal/unsent"
 )
 
@@ -125,12 +124,7 @@ func newConsumers(from *readState, o *Options, s *writer) *consumers {
 	cs := &consumers{readState: from, opts: o, store: s, places: map[recordID]uint64{}}
 	cs.table = newStateTable(from, o.Now, catalog.ConsumersStream, stateContents{
 		reset: cs.reset, apply: cs.apply, parts: cs.parts, size: func() int { return len(cs.byName) + len(cs.senders) },
-		check: func(record []byte) error {
-			if err := json.Unmarshal(record, new(consumerItem)); err != nil {
-				return &CorruptError{Problem: err.Error()}
-			}
-			return nil
-		},
+		check: func(record []byte) error { return json.Unmarshal(record, new(consumerItem)) },
 	})
 	return cs
 }
@@ -294,7 +288,7 @@ func (m *committing) guardByProgress() error {
 		}
 		c := cs.get(p.Session.Consumer)
 		if c.Position == p.To {
-			m.first = &state.Found{Seq: cs.table.Position().At.Seq}
+			m.repeat()
 			return t, nil
 		} else if c.Position != p.From {
 			return t, fmt.Errorf("%w: consumer %q is not at the position that the commit expects", ErrReplaced, c.name)

@@ -148,7 +148,8 @@ type creation struct {
 	store     *writer
 	streams   []*Stream
 	decisions []catalog.Created
-	upgrades  bool // one of the streams is the store's first state stream
+	empty     []*Stream // those that get no records in this step
+	upgrades  bool      // one of the streams is the store's first state stream
 }
 
 // add plans another stream, and returns its handle.
@@ -167,6 +168,13 @@ func (m *creation) add(c *catalog.Catalog, name string, o *StreamOptions) *Strea
 	}
 	m.streams, m.decisions = append(m.streams, st), append(m.decisions, d)
 	return st
+}
+
+// addEmpty is add for a stream that gets no records in this step. It returns the stream's ordinal.
+func (m *creation) addEmpty(c *catalog.Catalog, name string, o *StreamOptions) uint32 {
+	st := m.add(c, name, o)
+	m.empty = append(m.empty, st)
+	return st.lane.Ordinal
 }
 
 // only plans one stream, in place of those of an earlier attempt. Its name must be free.
@@ -190,8 +198,11 @@ func (m *creation) admit(c *catalog.Catalog) error {
 // Made implements ledger.Streams.
 func (m *creation) Made(t journal.Ticket) {
 	if m.upgrades {
-		m.store.streamed.add(t, Event{Kind: EventUpgraded, Detail: "the store now keeps idempotency keys, consumers or " +
-			"numbered requests; versions without them can no longer open it or its bucket"})
+		m.store.streamed.add(t, Event{Kind: EventUpgraded, Detail: "the store now keeps idempotency keys, consumers, " +
+			"numbered requests or Kafka state; versions without them can no longer open it or its bucket"})
+	}
+	for _, st := range m.empty { // the journal has learnt only of lanes with records
+		st.lane = m.store.journal.AddLane(st.lane.Ordinal)
 	}
 	for _, st := range m.streams {
 		if catalog.IsState(st.name) {

@@ -32,22 +32,16 @@ type dedup struct {
 
 func newDedup(s *writer) *dedup {
 	r := new(dedup)
-	check := func(record []byte) error {
-		if err := state.Check(record); err != nil {
-			return &CorruptError{Problem: err.Error()}
-		}
-		return nil
-	}
 	r.keys = newStateTable(s.readState, s.opts.Now, catalog.KeysStream, stateContents{
 		reset: func() {
 			r.byKey = state.NewKeys(int(s.opts.MaxKeys), s.opts.KeyAge)
 			r.byKey.AsWritten = s.opts.KeyAge == DefaultKeyAge // a maintenance command may not know the store's setting
 		},
-		check: check,
+		check: state.Check,
 		apply: func(rec stateRecord, seq uint64) { r.byKey.Apply(rec.data, seq, rec.age) },
 	})
 	r.clients = newStateTable(s.readState, s.opts.Now, catalog.ClientsStream, stateContents{
-		reset: func() { r.byClient = state.NewClients() }, check: check,
+		reset: func() { r.byClient = state.NewClients() }, check: state.Check,
 		apply: func(rec stateRecord, seq uint64) { r.byClient.Apply(rec.data, seq) },
 		size:  func() int { return r.byClient.Used() }, parts: func() []func() [][]byte { return r.byClient.Parts() },
 	})
@@ -178,7 +172,7 @@ func (s *Store) Receipt(ctx context.Context, c *Commit) (Receipt, error) {
 	} else if m.first == nil {
 		return Receipt{}, fmt.Errorf("%w: no commit has this idempotency key", ErrNotFound)
 	}
-	return m.await(ctx, journal.Ticket{}, c.Ack)
+	return m.receipt(), m.accepted(journal.Ticket{}, time.Time{}).wait(ctx, c.Ack)
 }
 
 // keyedCommit returns the commit that appends a batch with an idempotency key. Its records keep their bytes.

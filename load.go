@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/aof2/aof/internal/backup"
@@ -41,6 +42,8 @@ type readState struct {
 	report    Recovery
 	events    *eventFeed
 	fetches   *fetchPool
+	kafkaOnce sync.Once
+	kafka     *kafkaTable // see the method kafkaTable
 }
 
 // loadMode is the purpose for which a directory is read.

@@ -98,6 +98,10 @@ func (k *stateKeeper) tidy() (expires bool) {
 	if k.loaded(s.consumers.table) {
 		k.compact(s.consumers.table)
 	}
+	if t := s.kafkaTable(s.opts); k.loaded(t.stateTable) {
+		expires = t.sweep() || expires
+		k.compact(t.stateTable)
+	}
 	return expires
 }
 

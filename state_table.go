@@ -101,7 +101,9 @@ func (t *stateTable) read(
 	for now := t.now(); ; at.Seq = uint64(r.at.Seq) {
 		rec, err := r.Next(ctx)
 		if err == nil {
-			err = t.check(rec.Data)
+			if err = t.check(rec.Data); err != nil {
+				err = &CorruptError{Problem: err.Error()}
+			}
 		}
 		switch {
 		case err == nil:
@@ -203,6 +205,10 @@ func (t *stateTable) tryWrite(m *committing, w *journal.Waiter, records ...state
 
 // tryChange is tryWrite for records that need no commit of other records.
 func (t *stateTable) tryChange(s *writer, records ...stateRecord) (journal.Ticket, error) {
-	m := &committing{creation: creation{store: s}, asked: &Commit{}, all: make([]journal.Part, 1)}
-	return t.tryWrite(m, nil, records...)
+	return t.tryWrite(stateCommit(s), nil, records...)
+}
+
+// stateCommit returns a commit that has only the records of a table.
+func stateCommit(s *writer) *committing {
+	return &committing{creation: creation{store: s}, asked: &Commit{}, all: make([]journal.Part, 1)}
 }

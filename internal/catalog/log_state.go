@@ -8,9 +8,10 @@ const (
 	KeysStream      = "_aof.keys\x00"
 	ClientsStream   = "_aof.clients\x00"
 	ConsumersStream = "_aof.consumers\x00"
+	KafkaStream     = "_aof.kafka\x00"
 )
 
-var stateStreams = [...]string{KeysStream, ClientsStream, ConsumersStream}
+var stateStreams = [...]string{KeysStream, ClientsStream, ConsumersStream, KafkaStream}
 
 // IsState reports whether name is that of a state stream.
 func IsState(name string) bool { return slices.Contains(stateStreams[:], name) }
