@@ -98,6 +98,7 @@ type Handler struct {
 	sent      *sent.Server
 	senders   atomic.Pointer[sent.Health]       // the last result of checkSenders
 	consumers atomic.Pointer[checkup.Consumers] // the last result of checkConsumers
+	kafka     atomic.Pointer[checkup.Kafka]     // the last failure of a Kafka request
 	watch     *watch
 	refused   *refused
 	dir       atomic.Pointer[string] // of the store, once ServeLocal has named it

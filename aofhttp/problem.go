@@ -297,11 +297,8 @@ func (c *call) report(p *Problem) {
 	if p.Status < 500 || p.Kind == "gone" || p.Kind == "not-leader" || errors.Is(c.r.Context().Err(), context.Canceled) {
 		return
 	}
-	if more, now := c.h.logs.take(p.Kind); now {
-		c.h.o.Logger.LogAttrs(context.WithoutCancel(c.r.Context()), slog.LevelWarn, "a request failed",
-			slog.String("method", c.r.Method), slog.String("route", c.label()), slog.Int("status", p.Status),
-			slog.String("kind", p.Kind), slog.String("error", p.Detail), slog.Int("more_like_it", more))
-	}
+	c.h.warn(p.Kind, "a request failed", slog.String("method", c.r.Method), slog.String("route", c.label()),
+		slog.Int("status", p.Status), slog.String("kind", p.Kind), slog.String("error", p.Detail))
 }
 
 // explain is the page about a kind of problem.

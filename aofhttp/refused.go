@@ -3,12 +3,12 @@ package aofhttp
 import (
 	"cmp"
 	"hash/maphash"
-	"log/slog"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/aof2/aof/internal/access"
 	"github.com/aof2/aof/internal/checkup"
 )
 
@@ -36,18 +36,17 @@ type refusal struct {
 func newRefused() *refused { return &refused{seed: maphash.MakeSeed(), by: map[uint64]*refusal{}} }
 
 // note takes down whether a request was let in. It reports whether one is refused again and again, and none was before: then it is time to say so.
-// The stream is the one that the request writes to, or "" for the check of its token. A refusal ends only with a success for the same stream.
-func (rs *refused) note(c *call, stream string, err error) (news bool) {
-	token := c.r.Header.Get("Authorization")
-	if token == "" || c.isOwner() || err == nil && !rs.some.Load() {
+// A refusal ends only with a success for the same stream.
+func (rs *refused) note(a access.Attempt, err error) (news bool) {
+	if a.Credential == "" || err == nil && !rs.some.Load() {
 		return false
 	}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	defer func() { rs.some.Store(len(rs.by) > 0) }()
-	key := maphash.String(rs.seed, token)
+	key := maphash.String(rs.seed, a.Credential)
 	if err == nil {
-		if r := rs.by[key]; r != nil && r.stream == stream {
+		if r := rs.by[key]; r != nil && r.stream == a.Stream {
 			delete(rs.by, key)
 		}
 		return false
@@ -60,8 +59,8 @@ func (rs *refused) note(c *call, stream string, err error) (news bool) {
 		r = new(refusal)
 		rs.by[key] = r
 	}
-	r.times, r.last, r.from, r.why = r.times+1, now, c.r.RemoteAddr, err.Error()
-	r.caller, r.stream = c.caller.Name, stream
+	r.times, r.last, r.from, r.why = r.times+1, now, a.From, err.Error()
+	r.caller, r.stream = a.Caller, a.Stream
 	return before == 0 && r.times >= refusedOften
 }
 
@@ -103,11 +102,19 @@ func (rs *refused) oftenLocked(now time.Time) (often checkup.Refused) {
 	return often
 }
 
-// noteRefusal takes down whether the request was let in, and warns when clients begin to be kept out.
+// admitted is access.Host.Admitted. It warns when clients begin to be kept out.
+func (h *Handler) admitted(a access.Attempt, err error) {
+	if h.refused.note(a, err) {
+		h.o.Logger.Warn("a client is repeatedly refused, so its records are not stored", "from", a.From, "error", err.Error())
+	}
+}
+
+// noteRefusal takes down whether the request was let in. The stream is the one that it writes to, or "".
 func (c *call) noteRefusal(stream string, err error) {
-	if c.h.refused.note(c, stream, err) {
-		c.h.o.Logger.LogAttrs(c.ctx(), slog.LevelWarn, "a client is repeatedly refused, so its records are not stored",
-			slog.String("from", c.r.RemoteAddr), slog.String("error", err.Error()))
+	if !c.isOwner() {
+		c.h.admitted(access.Attempt{
+			Credential: c.r.Header.Get("Authorization"), From: c.r.RemoteAddr, Caller: c.caller.Name, Stream: stream,
+		}, err)
 	}
 }
 

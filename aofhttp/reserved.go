@@ -1,6 +1,8 @@
 package aofhttp
 
 import (
+	"strings"
+
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/wire"
 )
@@ -11,6 +13,9 @@ import (
 func withoutReserved(caller Caller) Caller {
 	if may := caller.May; may != nil {
 		caller.May = func(right Right, stream string) bool {
+			if right == Consume { // the permission for a Kafka group is the same over both protocols
+				stream = strings.TrimPrefix(stream, aof.KafkaGroupPrefix)
+			}
 			if aof.IsReservedStream(stream) && (right == Append || right == Create || !may(Admin, "")) {
 				return false
 			}

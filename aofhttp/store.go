@@ -74,7 +74,7 @@ func (h *Handler) now(awaited bool) wire.Now {
 	state.Kept = h.kept()
 	servers, _ := s.Sending().Servers() // a directory that cannot be listed shows in other findings
 	state.Sends = wire.OfSends(servers, "")
-	state.Senders, state.Consumers = checkSenders(h), checkConsumers(h)
+	state.Senders, state.Consumers, state.Kafka = checkSenders(h), checkConsumers(h), h.kafka.Load()
 	state.Next = s.Full()
 	short := errors.Is(state.Next, aof.ErrFull) || errors.Is(state.Writable, aof.ErrFull)
 	if state.IsTight() {

@@ -43,6 +43,7 @@ type State struct {
 	Sends       []wire.Sends  // the servers that the store sends to
 	Senders     Senders       // the stores that send to this one
 	Consumers   Consumers
+	Kafka       *Kafka // nil if no Kafka request has failed
 
 	Inodes, FreeInodes uint64 // of the disk; 0 if they are not known, or if the file system has no limit
 
@@ -72,7 +73,7 @@ var Kinds = []string{
 	"backup", "bucket", "certificate", "clock", "damage", "disk", "fenced", "fills-up", "full", "held", "not-uploading", "only-here", "read-only", "refused", "silent", "slow", "surge", "unchecked",
 	"follower-kept", "stale", "tokens-differ", "upload-interval",
 	"behind", "follower-stuck", "kept", "lapsed", "no-follower", "same-name", "takeover", "unsent",
-	"sender-gap", "sender-silent", "consumer-stalled", "keys",
+	"sender-gap", "sender-silent", "consumer-stalled", "keys", "kafka",
 }
 
 // Findings are what is wrong, the most urgent first. Among those that are equally urgent, causes come before what they cause.
@@ -85,7 +86,7 @@ func (s *State) Findings() []wire.Finding {
 		(*State).readOnly, (*State).full, (*State).backup, (*State).certified, (*State).refused, (*State).damaged, (*State).fills, (*State).crowded, (*State).inodes, (*State).notUploading,
 		(*State).unable, (*State).clock, (*State).alone, (*State).held, (*State).surges, (*State).silent, (*State).slow, (*State).unchecked,
 		(*State).unsent, (*State).senderGap, (*State).senderSilent, (*State).sendersUnknown,
-		(*State).consumerStalled, (*State).keysRunOut,
+		(*State).consumerStalled, (*State).keysRunOut, (*State).kafkaFails,
 	} {
 		if f := look(s); f != nil {
 			found = append(found, *f)

@@ -86,3 +86,21 @@ func (s *State) refused() *wire.Finding {
 		Do: do + " This warning clears when these tokens are accepted, or an hour after their last refusal.",
 	}
 }
+
+// Kafka is a failure of a Kafka request. Clients retry such requests without telling anybody.
+type Kafka struct {
+	Request string
+	Err     error
+	At      time.Time
+}
+
+func (s *State) kafkaFails() *wire.Finding {
+	if s.Kafka == nil || s.Now.Sub(s.Kafka.At) > latelyIs {
+		return nil
+	}
+	return &wire.Finding{
+		Kind: "kafka", Runbook: "Kafka requests fail", Why: Reason(s.Kafka.Err),
+		What: fmt.Sprintf("A Kafka %s request has failed. Its client may be retrying silently.", s.Kafka.Request),
+		Do:   "Remove the cause; the clients then continue by themselves. This warning clears after two minutes.",
+	}
+}

@@ -43,7 +43,7 @@ var importTable = map[string]row{
 	"internal/browse":  {code: []string{".", "internal/logline"}, tests: []string{"aoftest"}},
 	"internal/records": {code: []string{"internal/human", "internal/logfile", "internal/wire"}},
 	"aofcmd": {
-		code:  []string{".", "aofclient", "aofhttp", "aofhttp/tokenfile", "internal/logfile", "internal/logline", "internal/memory", "internal/notes", "internal/conns", "internal/checkup", "internal/fsys", "internal/demo", "internal/drill", "internal/follow", "internal/sent", "internal/records", "internal/settings", "internal/serve", "internal/wire", "internal/human", "internal/tier/cold", "object", "object/location", "github.com/pelletier/go-toml/v2", "github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys/", "golang.org/x/term"},
+		code:  []string{".", "aofclient", "aofhttp", "aofhttp/tokenfile", "aofkafka", "internal/logfile", "internal/logline", "internal/memory", "internal/notes", "internal/conns", "internal/checkup", "internal/fsys", "internal/demo", "internal/drill", "internal/follow", "internal/sent", "internal/records", "internal/settings", "internal/serve", "internal/wire", "internal/human", "internal/tier/cold", "object", "object/location", "github.com/pelletier/go-toml/v2", "github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys/", "golang.org/x/term"},
 		tests: []string{"internal/kept", "aoftest", "object/objecttest", "test/kit", "internal/catalog", "internal/tier/cold", "github.com/klauspost/compress/zstd"},
 	},
 	"internal/checkup":  {code: []string{".", "internal/budget", "internal/wire", "internal/human", "object"}},
@@ -53,13 +53,26 @@ var importTable = map[string]row{
 	"aofhttp":           {code: []string{".", "internal/access", "internal/state", "internal/browse", "internal/sent", "internal/memory", "internal/conns", "internal/checkup", "internal/fsys", "internal/logfile", "internal/logline", "internal/page", "internal/wire", "internal/human", "internal/metric", "internal/mark", "github.com/klauspost/compress/zstd"}, tests: []string{"test/kit", "aoftest", "internal/catalog", "object/objecttest", "aofclient", "aofcmd", "aofhttp/tokenfile", "test/kit/pipes"}},
 	"aofhttp/tokenfile": {code: []string{"aofhttp", "internal/fsys", "internal/reload", "github.com/pelletier/go-toml/v2"}},
 	"internal/reload":   {},
-	"internal/access":   {code: []string{".", "internal/ctxerr", "internal/mark"}},
-	"internal/conns":    {code: []string{"internal/fsys"}, tests: []string{"test/kit/pipes"}},
-	"aofclient":         {code: []string{".", "internal/sent", "internal/conns", "internal/wire", "internal/ctxerr"}, tests: []string{"aofhttp", "aoftest", "object", "object/objecttest", "test/kit", "test/kit/pipes"}},
-	"test/kit/pipes":    {},
-	"internal/serve":    {code: []string{".", "internal/memory", "internal/checkup", "internal/conns", "internal/reload", "internal/wire", "aofhttp", "aofhttp/tokenfile", "aofprom", "github.com/prometheus/client_golang/", "github.com/coreos/go-systemd/v22/"}, tests: []string{"aoftest", "object/objecttest"}},
-	"aofprom":           {code: []string{".", "aofhttp", "internal/wire", "github.com/prometheus/client_golang/"}, tests: []string{"aoftest", "internal/metric", "test/kit", "object/objecttest", "github.com/prometheus/client_model/go"}},
-	"internal/logfile":  {code: []string{"github.com/klauspost/compress/zstd"}},
+	"aofkafka": {
+		code: []string{
+			".", "aofhttp", "internal/access", "internal/kafka/", "internal/memory", "internal/metric", kafkaWire, kafkaCodes,
+			kafkaTypes,
+		},
+		tests: []string{"aoftest", "object", "object/objecttest", "test/kit"},
+	},
+	"internal/kafka/batch": {code: []string{
+		".", "internal/memory", kafkaWire, kafkaCodes, kafkaTypes, "github.com/klauspost/compress/",
+		"github.com/pierrec/lz4/v4",
+	}},
+	"internal/kafka/group": {code: []string{kafkaCodes}},
+	"internal/kafka/table": {},
+	"internal/access":      {code: []string{".", "internal/ctxerr", "internal/mark"}},
+	"internal/conns":       {code: []string{"internal/fsys"}, tests: []string{"test/kit/pipes"}},
+	"aofclient":            {code: []string{".", "internal/sent", "internal/conns", "internal/wire", "internal/ctxerr"}, tests: []string{"aofhttp", "aoftest", "object", "object/objecttest", "test/kit", "test/kit/pipes"}},
+	"test/kit/pipes":       {},
+	"internal/serve":       {code: []string{".", "internal/memory", "internal/checkup", "internal/conns", "internal/reload", "internal/wire", "aofhttp", "aofhttp/tokenfile", "aofkafka", "aofprom", "github.com/prometheus/client_golang/", "github.com/coreos/go-systemd/v22/"}, tests: []string{"aoftest", "object/objecttest"}},
+	"aofprom":              {code: []string{".", "aofhttp", "aofkafka", "internal/wire", "github.com/prometheus/client_golang/"}, tests: []string{"aoftest", "internal/metric", "test/kit", "object/objecttest", "github.com/prometheus/client_model/go"}},
+	"internal/logfile":     {code: []string{"github.com/klauspost/compress/zstd"}},
 	"internal/sent": {
 		code:  []string{".", "internal/fsys", "internal/statelog"},
 		tests: []string{"aoftest", "object/objecttest"},
@@ -73,7 +86,8 @@ var importTable = map[string]row{
 		code: []string{
 			"internal/tail",
 			"internal/lease", "internal/memory", "internal/backup", "internal/shipped", "internal/coordinator", "internal/mover", "internal/sched", "internal/pace", "internal/notes", "internal/locator", "internal/retention", "internal/snapshot", "internal/ledger", "internal/journal", "internal/read", "internal/catalog", "internal/segment", "internal/mark", "internal/metric", "internal/budget", "internal/fsys", "internal/packs", "internal/inspect", "internal/tier/warm", "internal/tier/cold", "object", "internal/ctxerr",
-			"internal/kept", "internal/unsent", "internal/state", "internal/statelog", "github.com/cespare/xxhash/v2",
+			"internal/kept", "internal/unsent", "internal/state", "internal/statelog", "internal/kafka/table",
+			"github.com/cespare/xxhash/v2",
 		},
 		tests: []string{".", "aoftest", "object/objecttest", "test/kit"},
 	},
@@ -288,7 +302,7 @@ func TestImportsPointDownOnly(t *testing.T) {
 func TestTheTableKeepsTheRootOnTop(t *testing.T) {
 	shared := []string{
 		"internal/wire", "internal/serve", "internal/checkup", "internal/demo", "internal/settings", "internal/follow",
-		"internal/drill", "internal/sent", "internal/browse", "internal/access",
+		"internal/drill", "internal/sent", "internal/browse", "internal/access", "internal/kafka/batch",
 	}
 	for dir, r := range importTable {
 		if !strings.HasPrefix(dir, "internal/") || slices.Contains(shared, dir) {
@@ -400,3 +414,10 @@ func TestTheRootPackageLinksNothingHeavy(t *testing.T) {
 		}
 	}
 }
+
+// The packages of franz-go that the product may link. Its client, kgo, is only for the module test/kafka.
+const (
+	kafkaWire  = "github.com/twmb/franz-go/pkg/kmsg"
+	kafkaCodes = "github.com/twmb/franz-go/pkg/kerr"
+	kafkaTypes = "github.com/twmb/franz-go/pkg/kbin"
+)
