@@ -45,12 +45,14 @@ With an empty directory and no lease, the server first checks the bucket, and ex
 already holds a log: run aof restore. If the bucket does not respond within five seconds, the
 server starts and keeps checking.
 
-With --json, one line is printed when the store is ready; address is absent if there is none:
+With --json, one line is printed when the store is ready; address is absent if there is none, and
+kafka is added with --kafka-listen:
   {"dir":"d","address":"127.0.0.1:4637","url":"http://127.0.0.1:4637","socket":"d/aof.sock"}`
 
 const serveExample = `  aof serve
   curl -H "Authorization: Bearer $(cat aof-data/first.token)" 'http://127.0.0.1:4637/v1/streams/orders/records?create=true' -d first
   aof serve --listen :4637 --tls-cert cert.pem --tls-key key.pem
+  aof serve --guests --kafka-listen 127.0.0.1:9092
   aof serve --cold s3://logs/shop --lease 15s`
 
 type serveReport struct {
@@ -58,13 +60,14 @@ type serveReport struct {
 	Address string `json:"address,omitempty"`
 	URL     string `json:"url,omitempty"`
 	Socket  string `json:"socket"`
+	Kafka   string `json:"kafka,omitempty"`
 }
 
 func (a *app) serveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "serve",
 		Short:   "Serve the HTTP API and the web UI",
-		Long:    serveLong + servePairHelp,
+		Long:    serveLong + servePairHelp + serveKafkaHelp,
 		Example: serveExample,
 		Args:    arguments(0, 0, "no arguments"),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.serve(cmd.Context()) },
@@ -97,18 +100,9 @@ func (a *app) serve(ctx context.Context) error {
 	if a.lasts = true; o.UploadEvery > 0 {
 		a.uploadEvery = max(o.UploadEvery, time.Millisecond)
 	}
-	so := serve.Options{
-		Dir: a.dir, Listen: strings.TrimSuffix(o.Listen, human.None), Cert: o.Cert, Key: o.Key, Tokens: o.Tokens, Guests: o.Guests, RemoteAdmin: o.RemoteAdmin,
-		Fits:  func(address string) error { return fitsAddress(o, address) },
-		Drain: o.Drain, ListenWait: o.LockWait, Logger: log,
-		Command: func(store *aof.Store) func(context.Context, *aofhttp.Command) int { return Command(store, a.dir) },
-	}
-	so.Waiting = func(why error) { a.noteWaiting(listenFailure(o, why).Error()) }
-	so.Origins, so.MetricsOf, so.MaxLive = list(o.Origins), list(o.MetricsStreams), int(o.MaxFollowers)
-	so.NoRequestNumbers = o.NoRequestNumbers
-	s, err := serve.Listen(ctx, so)
+	s, err := listenFor(ctx, a, o, log)
 	if err != nil {
-		return listenFailure(o, err)
+		return err
 	}
 	served := false
 	defer reloadAtHangup(s)()
@@ -127,6 +121,31 @@ func (a *app) serve(ctx context.Context) error {
 		err = errors.Join(err, s.Close())
 	}
 	return err
+}
+
+// listenFor opens the addresses of a server.
+func listenFor(ctx context.Context, a *app, o *settings.Server, log *slog.Logger) (s *serve.Server, err error) {
+	so := serve.Options{
+		Dir: a.dir, Listen: strings.TrimSuffix(o.Listen, human.None), Cert: o.Cert, Key: o.Key, Tokens: o.Tokens,
+		Guests: o.Guests, RemoteAdmin: o.RemoteAdmin, Drain: o.Drain, ListenWait: o.LockWait, Logger: log,
+		Origins: list(o.Origins), MetricsOf: list(o.MetricsStreams), MaxLive: int(o.MaxFollowers),
+		NoRequestNumbers: o.NoRequestNumbers,
+		Fits:             func(address string) error { return fitsAddress(o, address) },
+		Waiting:          func(address string, why error) { a.noteWaiting(listenFailure(o, address, why).Error()) },
+		Command:          func(store *aof.Store) func(context.Context, *aofhttp.Command) int { return Command(store, a.dir) },
+	}
+	if so.Kafka, err = kafkaOptions(o); err != nil {
+		return nil, err
+	}
+	so.KafkaListen = o.KafkaListen
+	if s, err = serve.Listen(ctx, so); err != nil {
+		return nil, listenFailure(o, o.Listen, err)
+	}
+	if err := s.ListenKafka(ctx); err != nil {
+		_ = s.Close() // it has served no request of the store
+		return nil, listenFailure(o, o.KafkaListen, err)
+	}
+	return s, nil
 }
 
 // list reads words with commas between them.
@@ -158,7 +177,16 @@ func fitsAddress(o *settings.Server, address string) error {
 	return nil
 }
 
-func listenFailure(o *settings.Server, err error) error {
+// listenFlag returns the flag that has given an address.
+func listenFlag(o *settings.Server, address string) string {
+	if address == o.KafkaListen {
+		return "--kafka-listen"
+	}
+	return "--listen"
+}
+
+func listenFailure(o *settings.Server, address string, err error) error {
+	flag := listenFlag(o, address)
 	var said *failure
 	var file *fs.PathError // of the certificate, its key or the tokens
 	var name *net.DNSError
@@ -172,26 +200,27 @@ func listenFailure(o *settings.Server, err error) error {
 		}
 	case errors.Is(err, syscall.EADDRINUSE):
 		return &failure{
-			code: exitUnavailable, err: err, what: "another program listens on " + o.Listen,
-			do: "stop it, or choose another address with --listen",
+			code: exitUnavailable, err: err, what: "another program listens on " + address,
+			do: "stop it, or choose another address with " + flag,
 		}
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return &failure{
-			code: exitUnavailable, err: err, what: "this machine does not have the address " + o.Listen,
-			do: "list its addresses with `ip address`, and choose one with --listen",
+			code: exitUnavailable, err: err, what: "this machine does not have the address " + address,
+			do: "list its addresses with `ip address`, and choose one with " + flag,
 		}
 	case errors.As(err, &name):
 		return &failure{
-			code: exitUnavailable, err: err, what: "cannot resolve the address " + o.Listen + ": " + plain(name),
-			do: "check --listen and this machine's network",
+			code: exitUnavailable, err: err, what: "cannot resolve the address " + address + ": " + plain(name),
+			do: "check " + flag + " and this machine's network",
 		}
 	case errors.Is(err, syscall.EACCES):
 		return &failure{
-			code: exitUnavailable, err: err, what: "this user may not listen on " + o.Listen,
-			do: "choose a port of 1024 or above with --listen",
+			code: exitUnavailable, err: err, what: "this user may not listen on " + address,
+			do: "choose a port of 1024 or above with " + flag,
 		}
 	}
-	return &failure{code: exitUsage, err: err, what: plain(err), do: "check --listen, --tls-cert, --tls-key and --tokens"}
+	do := "check " + flag + ", --tls-cert, --tls-key and --tokens"
+	return &failure{code: exitUsage, err: err, what: plain(err), do: do}
 }
 
 // reloadAtHangup reads tokens and certificates again at SIGHUP.
@@ -232,7 +261,13 @@ func (a *app) announce(s *serve.Server, o *settings.Server) error {
 	if addr := s.Addr(); addr != nil {
 		r.Address, r.URL = addr.String(), s.URL()
 	}
+	if addr := s.KafkaAddr(); addr != nil {
+		r.Kafka = addr.String()
+	}
 	return a.report(r, func(w io.Writer) {
+		if r.Kafka != "" {
+			defer fmt.Fprintf(w, "Kafka clients connect to %s\n", r.Kafka)
+		}
 		if r.URL == "" {
 			fmt.Fprintf(w, "serving %s at %s until Ctrl-C; `aof append` and other commands go through this server\n", a.dir,
 				r.Socket)

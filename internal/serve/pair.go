@@ -44,8 +44,10 @@ func (s *Server) Attend(ctx context.Context, store *aof.Store, ready func() erro
 	sh.h.Drain()
 	end, done := context.WithTimeout(context.WithoutCancel(ctx), handoverWait)
 	defer done()
+	idle := sh.close()
+	s.kafka.leave(end)
 	select {
-	case <-sh.close():
+	case <-idle:
 	case <-end.Done():
 	}
 	_ = sh.local.Shutdown(end) // verbs that last are broken off, and say so themselves

@@ -25,6 +25,7 @@ import (
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/aofhttp/tokenfile"
+	"github.com/aof2/aof/aofkafka"
 	"github.com/aof2/aof/aofprom"
 	"github.com/aof2/aof/internal/conns"
 )
@@ -60,8 +61,10 @@ type Options struct {
 	Fits             func(address string) error // refuses an address that must not be served like this: Listen, or that of systemd's socket
 	Drain            time.Duration              // for how long everything is served once the server is told to end
 	ListenWait       time.Duration              // for how long to wait for an address that is in use, or not there yet
-	Waiting          func(why error)            // is called when that begins
+	Waiting          func(string, error)        // is called with the address and the reason when that begins
 	Logger           *slog.Logger
+	KafkaListen      string           // host:port for Kafka clients, or ""
+	Kafka            aofkafka.Options // without Allow and HTTP, which the server sets
 	// Command returns what runs command lines on the store: see aofhttp.Options.
 	Command func(*aof.Store) func(context.Context, *aofhttp.Command) (code int)
 }
@@ -76,6 +79,7 @@ type Server struct {
 	http   *http.Server
 	l      *conns.Listener
 	conns  conns.Tracker
+	kafka  kafkaPort
 	served chan error
 	now    atomic.Pointer[http.Handler]
 	leaves atomic.Bool // it ends: others should be asked
@@ -201,6 +205,7 @@ func (s *Server) begin(ctx context.Context, store *aof.Store, ready func() error
 	sh := &shift{history: aofhttp.OpenHistory(store, filepath.Join(s.o.Dir, aofhttp.HistoryName))}
 	defer func() {
 		if err != nil {
+			s.kafka.leave(ctx)
 			sh.history.Close()
 		}
 	}()
@@ -216,6 +221,11 @@ func (s *Server) begin(ctx context.Context, store *aof.Store, ready func() error
 		return nil, err
 	}
 	numbers.MustRegister(aofprom.New(store, &aofprom.Options{Streams: s.o.MetricsOf}), aofprom.Requests(sh.h))
+	if broker, err := s.beginKafka(store, sh.h); err != nil {
+		return nil, err
+	} else if broker != nil {
+		numbers.MustRegister(aofprom.Kafka(broker))
+	}
 	if sh.local, err = aofhttp.ServeLocal(s.o.Dir, sh.h); err != nil {
 		return nil, err
 	}
@@ -254,7 +264,9 @@ func (s *Server) shutdown(ctx context.Context, drain func()) error {
 	if s.l != nil {
 		_ = s.l.Close() // a client that connects from here on waits for the next server
 	}
+	s.kafka.close()
 	drain()
+	s.kafka.leave(ctx)
 	s.conns.Part(ctx)
 	if err := s.http.Shutdown(ctx); err != nil {
 		s.o.Logger.Warn("unfinished requests were aborted at shutdown", "after", EndWait)
@@ -282,6 +294,7 @@ func (s *Server) pause(d time.Duration) {
 
 // Close ends a server that Serve was not called for.
 func (s *Server) Close() error {
+	s.kafka.close()
 	err := s.http.Close()
 	if served := <-s.served; !errors.Is(served, http.ErrServerClosed) {
 		err = errors.Join(err, served)
@@ -289,7 +302,7 @@ func (s *Server) Close() error {
 	return err
 }
 
-// listen waits for an address that the server before this one may still have, or that the machine does not have yet.
+// listen returns the listener that systemd has passed, or opens one.
 func listen(ctx context.Context, o *Options) (net.Listener, error) {
 	l, err := passed()
 	if err != nil {
@@ -304,13 +317,18 @@ func listen(ctx context.Context, o *Options) (net.Listener, error) {
 		}
 		return l, nil
 	}
-	if err := o.Fits(o.Listen); err != nil {
+	return listenOn(ctx, o, o.Listen)
+}
+
+// listenOn waits for an address that the previous server may still have, or that the machine does not have yet.
+func listenOn(ctx context.Context, o *Options, address string) (net.Listener, error) {
+	if err := o.Fits(address); err != nil {
 		return nil, err
 	}
 	var c net.ListenConfig
 	said := false
 	for end := time.Now().Add(o.ListenWait); ; {
-		l, err := c.Listen(ctx, "tcp", o.Listen)
+		l, err := c.Listen(ctx, "tcp", address)
 		if err == nil {
 			return l, nil
 		}
@@ -318,7 +336,7 @@ func listen(ctx context.Context, o *Options) (net.Listener, error) {
 			return nil, err
 		}
 		if !said {
-			o.Waiting(err)
+			o.Waiting(address, err)
 			said = true
 		}
 		select { // nothing tells when an address can be used

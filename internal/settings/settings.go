@@ -30,6 +30,9 @@ type Server struct {
 
 	Lease         time.Duration
 	Name, Address string
+
+	KafkaListen, KafkaAdvertise, KafkaPeer string
+	KafkaAcks1Disk                         bool
 }
 
 // The defaults of a server. A test compares them with those of its packages, which this one does not import.

@@ -216,6 +216,26 @@ var All = []*Setting{
 		value: textOf(func(o *Values) *string { return &o.Server.Address }),
 	},
 	{
+		Key: "kafka_listen", OfServer: true,
+		Help:  "address to listen on for Kafka clients, such as 127.0.0.1:9092; by default, none",
+		value: addressOf(func(o *Values) *string { return &o.Server.KafkaListen }),
+	},
+	{
+		Key: "kafka_advertise", OfServer: true,
+		Help:  "host and port at which Kafka clients reach this machine; by default, the address that they connect to",
+		value: textOf(func(o *Values) *string { return &o.Server.KafkaAdvertise }),
+	},
+	{
+		Key: "kafka_peer", OfServer: true,
+		Help:  "kafka_advertise of the other machine of a pair, or of both with a comma between them",
+		value: textOf(func(o *Values) *string { return &o.Server.KafkaPeer }),
+	},
+	{
+		Key: "kafka_acks1_disk", OfServer: true,
+		Help:  "in a pair, acknowledge acks=1 without waiting for the bucket; a failover can then lose these records",
+		value: switchOf(func(o *Values) *bool { return &o.Server.KafkaAcks1Disk }),
+	},
+	{
 		Key: "drain", OfServer: true,
 		Help:  "how long to keep serving after a stop signal, while /readyz returns 503",
 		value: durationOf(func(o *Values) *time.Duration { return &o.Server.Drain }),
