@@ -92,7 +92,7 @@ func handle[Q any, PQ interface {
 }
 
 func opened(a *api) *api {
-	a.open, a.maxBytes = true, maxOpen
+	a.open, a.maxBytes, a.weight = true, maxOpen, 1
 	return a
 }
 

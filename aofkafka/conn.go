@@ -150,26 +150,17 @@ func (c *conn) next() error {
 	return nil
 }
 
-// readBody reads a request of that size into buf. It takes memory only for a request that is arriving, so that a wrong
-// length keeps out no other request.
+// readBody reads a request of that size into buf. It takes memory as the bytes arrive, so that a wrong length keeps out
+// no other request. A large request first waits for others to end, or many could each get a part of the budget.
 func (c *conn) readBody(r *request, size int, buf *[]byte) error {
-	const leap = 2 * piece
-	if !r.api.open { // the others stay within the time to authenticate
-		if err := c.readBy(time.Now().Add(quiet)); err != nil {
-			return err
-		}
-	}
-	if _, err := c.in.Peek(min(4+size, c.in.Size())); err != nil {
-		return err
-	}
 	_, _ = c.in.Discard(4) // these bytes are buffered
+	if size > 2*piece {
+		r.await(&r.body, func() bool { return r.ticket.Bodies.HasRoomForBody(int64(size)) })
+	}
 	for b, held := (*buf)[:0], 0; len(b) < size; *buf = b {
 		if len(b) == held {
-			more := size - held
-			if held == 0 {
-				more = min(more, leap)
-			}
-			if err := r.reserve(&r.Bodies, more*r.api.weight); err != nil {
+			more := min(size-held, max(held, freeBytes))
+			if err := r.reserve(&r.body, more); err != nil {
 				return err
 			}
 			if held += more; cap(b) < held {
@@ -177,7 +168,7 @@ func (c *conn) readBody(r *request, size int, buf *[]byte) error {
 			}
 		}
 		end := min(held, len(b)+piece)
-		if end > c.in.Size() && !r.api.open {
+		if end-len(b) > c.in.Buffered() && !r.api.open { // open requests stay within the time to authenticate
 			if err := c.readBy(time.Now().Add(quiet)); err != nil {
 				return err
 			}
@@ -187,7 +178,7 @@ func (c *conn) readBody(r *request, size int, buf *[]byte) error {
 		}
 		b = b[:end]
 	}
-	return nil
+	return r.reserve(&r.body, size*(r.api.weight-1))
 }
 
 // respond writes the response to a request.

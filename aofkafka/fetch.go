@@ -20,7 +20,7 @@ import (
 const (
 	maxFetchBytes = 8 << 20 // of the records in a response, unless a single one has more
 	maxFetchWait  = 20 * time.Second
-	fetchStep     = 64 << 10 // memory is taken in steps of this size
+	fetchStep     = 8 << 10 // memory is taken in steps of at least this size
 )
 
 // fetching is a Fetch request that is being answered.
@@ -158,7 +158,7 @@ func (f *fetching) read(part *fetchPart) error {
 		return f.readRemote(part, last)
 	}
 	o := aof.ReaderOptions{From: part.next, To: last, LocalOnly: true}
-	reader, err := f.s.engine.Reader(memory.WithAccount(f.ctx, &f.Answers), part.st, o)
+	reader, err := f.s.engine.Reader(memory.WithAccount(f.ctx, &f.ticket.Answers), part.st, o)
 	if err != nil {
 		return err
 	}
@@ -190,15 +190,17 @@ func (f *fetching) add(part *fetchPart, rec *aof.Record) (fits bool, err error) 
 			return false, nil
 		}
 	}
-	if more := before + size + fetchStep - f.held; more > fetchStep { // counted twice, for the encoded response
+	if before+size > f.held {
+		more := before + size - f.held + max(before/4, fetchStep) // counted twice, for the encoded response
 		if before == 0 {
-			err = f.reserve(&f.Answers, 2*more)
-		} else if f.full = f.Answers.Hold(2*int64(more)) != nil; f.full {
+			err = f.reserve(&f.answer, 2*more)
+		} else if f.full = f.answer.Hold(2*int64(more)) != nil; f.full {
 			return false, nil
 		}
-		if f.held += more; err != nil {
+		if err != nil {
 			return false, err
 		}
+		f.held += more
 	}
 	f.records.Add(rec)
 	part.next, part.space = rec.Seq+1, part.space-(len(f.records.Bytes)-before)

@@ -55,7 +55,7 @@ func findOffset(r *request, t *topic, ms int64, out *kmsg.ListOffsetsResponseTop
 	if err := r.need(aofhttp.Read, t.name); err != nil {
 		return err
 	}
-	ctx := memory.WithAccount(r.ctx, &r.Answers)
+	ctx := memory.WithAccount(r.ctx, &r.ticket.Answers)
 	seq, err := st.SeqAt(ctx, time.UnixMilli(ms))
 	if err != nil || seq > last {
 		return err

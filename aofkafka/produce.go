@@ -30,7 +30,7 @@ func decodeProduce(r *request, q *kmsg.ProduceRequest, b *kbin.Reader) error {
 	elements := func() int {
 		n := max(0, int(length()))
 		if r.fatal == nil {
-			r.fatal = r.reserve(&r.Answers, n*elementBytes)
+			r.fatal = r.reserve(&r.answer, n*elementBytes)
 		}
 		if r.fatal != nil {
 			return 0
@@ -61,7 +61,7 @@ func serveProduce(r *request, rest *kbin.Reader) error {
 	if err := cmp.Or(r.expect(q, rest), decodeProduce(r, q, rest)); err != nil || r.fatal != nil {
 		return err
 	}
-	defer func() { taken, _ := r.Bodies.State(); r.Bodies.Give(taken) }() // the store has its copy
+	defer r.body.shrink(0) // the store has its copy
 	p, ack := r.response.(*kmsg.ProduceResponse), r.s.ack
 	if q.Acks == 1 && r.s.o.Acks1Disk {
 		ack = aof.AckDurable
@@ -141,9 +141,8 @@ func produce(r *request, t *topic, in kmsg.ProduceRequestTopicPartition) (first 
 		return 0, nil, refusef(kerr.MessageTooLarge, "the record batch has %d bytes, and the topic's %s is %d",
 			len(in.Records), maxMessageBytes, limit)
 	}
-	before, _ := r.Bodies.State()
-	defer func() { after, _ := r.Bodies.State(); r.Bodies.Give(after - before) }()
-	entries, err := b.Entries(r.s.limit, &r.Bodies)
+	defer r.body.shrink(r.body.used)
+	entries, err := b.Entries(r.s.limit, &r.body)
 	if err != nil {
 		return 0, nil, err
 	}

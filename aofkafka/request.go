@@ -3,7 +3,6 @@ package aofkafka
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -16,10 +15,8 @@ import (
 	"github.com/aof2/aof/internal/access"
 )
 
-const (
-	requestWait = 30 * time.Second // for the store, unless the request names a time
-	memoryWait  = 5 * time.Second
-)
+// requestWait is how long a request waits for the store, unless it names a time.
+const requestWait = 30 * time.Second
 
 // request is one request, from its first byte to its response.
 type request struct {
@@ -38,8 +35,8 @@ type request struct {
 	ctx       context.Context // also ends when the request has taken too long
 	cancel    context.CancelFunc
 
-	access.Ticket // unused by open APIs
-	entered       bool
+	ticket       access.Ticket // unused by open APIs
+	body, answer account
 
 	response kmsg.Response // nil if the client expects none
 	later    func()        // completes the response, in the writing goroutine; may be nil
@@ -56,10 +53,10 @@ func (r *request) begin(size int) (err error) {
 		if r.caller, err = r.c.login.identify(); err != nil {
 			return err
 		}
-		if err := r.s.host.Budget.Enter(&r.Ticket, r.caller.Name, 1, true, overLimit); err != nil {
+		if err := r.s.host.Budget.Enter(&r.ticket, r.caller.Name, 1, true, overLimit); err != nil {
 			return r.noteFailure(err)
 		}
-		r.entered, r.login = true, r.c.login
+		r.body.holding, r.answer.holding, r.login = &r.ticket.Bodies, &r.ticket.Answers, r.c.login
 	}
 	buf := new([]byte)
 	if r.api.key == kmsg.Produce { // the store copies the records, and nothing else refers to the buffer
@@ -113,8 +110,8 @@ func (r *request) end(err error) {
 	if r.cancel != nil {
 		r.cancel()
 	}
-	if r.entered {
-		r.Leave()
+	if r.body.holding != nil {
+		r.ticket.Leave()
 	}
 	if r.lent != nil {
 		putBuffer(r.lent)
@@ -130,40 +127,6 @@ func (r *request) end(err error) {
 		log.Debug("kafka request", "request", r.api.key.Name(), "version", r.version, "result", result,
 			"caller", r.caller.Name, "took", time.Since(r.began))
 	}
-}
-
-// errBusy is a refusal of the memory budget that may pass.
-var errBusy = errors.New("the server is busy")
-
-// overLimit is the access.Refuse of this protocol.
-func overLimit(busy bool, _ int64, why string) error {
-	if busy {
-		return fmt.Errorf("%w: %s", errBusy, why)
-	}
-	return refusef(kerr.MessageTooLarge, "%s", why)
-}
-
-// reserve takes memory from the budget. The protocol has no way to refuse a whole request, so it waits for a while.
-func (r *request) reserve(h *access.Holding, bytes int) error {
-	if !r.entered {
-		return nil
-	}
-	err := h.Hold(int64(bytes))
-	if errors.Is(err, errBusy) {
-		ctx, cancel := context.WithTimeout(r.s.ending, memoryWait)
-		defer cancel()
-		_ = h.WaitUntil(ctx, func() bool { err = h.Hold(int64(bytes)); return !errors.Is(err, errBusy) }) // err tells
-	}
-	return r.noteFailure(err)
-}
-
-// fits takes memory for a part of the response that can be much larger than the request. If there is none, the
-// connection ends.
-func (r *request) fits(bytes int) bool {
-	if r.fatal == nil {
-		r.fatal = r.reserve(&r.Answers, 2*bytes) // the response, and its encoding
-	}
-	return r.fatal == nil
 }
 
 // may reports whether the caller has a permission.
