@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -55,7 +56,7 @@ func explainNoRoute(err error) error {
 
 // consumerRequest returns a request for a route of a consumer. Each of these may be sent twice.
 func (c *Client) consumerRequest(method, name, route string, query url.Values) (*request, error) {
-	if err := (&aof.ConsumerOptions{}).Check(name); err != nil {
+	if err := (&aof.ConsumerOptions{}).Check(strings.TrimPrefix(name, aof.KafkaGroupPrefix)); err != nil {
 		return nil, err
 	}
 	at := c.urlOf("/v1/consumers/" + wire.PathName(name) + route)

@@ -18,7 +18,8 @@ import (
 )
 
 const consumerLong = `List, reset or remove consumers. A consumer has a name, a filter and a stored position. Programs
-create one with aof.Consume, over HTTP, or with aof cat --consumer.
+create one with aof.Consume, over HTTP, or with aof cat --consumer. A Kafka group appears as
+kafka:GROUP, and can be reset or removed while it has no members.
 
   ls          shows each consumer's lag: the age of its oldest unhandled record
   reset NAME  moves its position, with one of --beginning, --end, --since and --continue

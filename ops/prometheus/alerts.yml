@@ -82,7 +82,7 @@ groups:
 
       - alert: AofFinding
         # Health checks without a dedicated rule.
-        expr: aof_finding{kind=~"backup|bucket|certificate|clock|follower-kept|keys|same-name|sender-gap|sender-silent|stale|surge|tokens-differ|unchecked|unsent|upload-interval"} == 1
+        expr: aof_finding{kind=~"backup|bucket|certificate|clock|follower-kept|kafka|keys|same-name|sender-gap|sender-silent|stale|surge|tokens-differ|unchecked|unsent|upload-interval"} == 1
         for: 5m
         labels:
           severity: ticket
