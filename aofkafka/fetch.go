@@ -86,7 +86,7 @@ func (f *fetching) gather(enough int, wait time.Duration) {
 		waits := []<-chan struct{}{ctx.Done(), f.c.gone.Done()}
 		for _, part := range f.parts {
 			switch {
-			case part.err != nil || part.space <= 0 && part.batches != nil:
+			case part.err != nil || f.isFilled(part):
 			case part.behind:
 				waits = append(waits, part.ready)
 			default:
@@ -101,6 +101,9 @@ func (f *fetching) gather(enough int, wait time.Duration) {
 		}
 	}
 }
+
+// isFilled reports whether a partition can add nothing more to the response.
+func (f *fetching) isFilled(part *fetchPart) bool { return part.space <= 0 && len(f.records.Bytes) > 0 }
 
 // stillAllowed reports whether the caller's token was not revoked during a wait. Otherwise the next request finds out.
 func (f *fetching) stillAllowed() bool {
@@ -152,7 +155,7 @@ func (f *fetching) read(part *fetchPart) error {
 	switch {
 	case part.next < b.First || part.next > b.Next: // records that are not visible yet are in range
 		return kerr.OffsetOutOfRange
-	case part.next > last || f.full || part.space <= 0 && len(f.records.Bytes) > 0:
+	case part.next > last || f.full || f.isFilled(part):
 		return nil
 	case f.c.remote.has(part):
 		return f.readRemote(part, last)

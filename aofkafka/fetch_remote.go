@@ -20,7 +20,7 @@ const (
 // remoteReaders are the readers of a connection whose records are only in the bucket. They outlast a fetch, because a
 // request to the bucket may take longer than the client waits, and because they read ahead.
 type remoteReaders struct {
-	ticket   access.Ticket // entered while there are any
+	ticket   *access.Ticket // entered while there are any
 	byStream map[*aof.Stream]*remoteReader
 }
 
@@ -45,8 +45,9 @@ func (rs *remoteReaders) has(part *fetchPart) bool {
 func (rs *remoteReaders) open(f *fetching, part *fetchPart, last aof.Seq) (err error) {
 	r := &remoteReader{next: part.next}
 	if len(rs.byStream) == 0 {
-		_ = f.s.host.Budget.Enter(&rs.ticket, f.caller.Name, 1, false, overLimit) // without a limit, it cannot fail
-		rs.byStream = map[*aof.Stream]*remoteReader{}
+		// The ticket is a new one, because a request to the bucket may outlast its reader.
+		rs.ticket, rs.byStream = new(access.Ticket), map[*aof.Stream]*remoteReader{}
+		_ = f.s.host.Budget.Enter(rs.ticket, f.caller.Name, 1, false, overLimit) // without a limit, it cannot fail
 	} else if r.held = remoteBytes; !rs.ticket.Answers.HoldSpare(r.held) {
 		return nil
 	}

@@ -16,7 +16,8 @@ import (
 	"github.com/aof2/aof/internal/kafka/group"
 )
 
-// maxMemberBytes limits the memory of the members of all groups. One group may take a quarter of it.
+// maxMemberBytes limits the memory of the members of all groups, of which one group may take half. New members get
+// only half of either, so that the existing ones can always rebalance.
 const maxMemberBytes = 64 << 20
 
 // groups are the groups that have members. They are only in memory, and need no goroutine: time passes for a group
@@ -67,13 +68,17 @@ func (gs *groups) eachLocked(do func(name string, g *group.Group)) {
 	})
 }
 
-// admit reports whether a group may get so many more bytes. It is called within with.
-func (gs *groups) admit(g *group.Group, bytes int) error {
-	if gs.added+bytes > maxMemberBytes { // members that have left or expired are only subtracted here
+// admit reports whether a group may get so many more bytes, for a fresh member or another. It is called within with.
+func (gs *groups) admit(g *group.Group, bytes int, fresh bool) error {
+	limit := maxMemberBytes
+	if fresh {
+		limit /= 2
+	}
+	if gs.added+bytes > limit { // members that have left or expired are only subtracted here
 		gs.added = 0
 		gs.eachLocked(func(_ string, g *group.Group) { gs.added += g.Bytes() })
 	}
-	if gs.added+bytes > maxMemberBytes || g.Bytes()+bytes > maxMemberBytes/4 {
+	if gs.added+bytes > limit || g.Bytes()+bytes > limit/2 {
 		return kerr.GroupMaxSizeReached
 	}
 	gs.added += bytes

@@ -37,7 +37,7 @@ func joinGroup(r *request, q *kmsg.JoinGroupRequest, p *kmsg.JoinGroupResponse) 
 			return kerr.InvalidSessionTimeout
 		} else if len(m.Protocols) > maxProtocols {
 			return kerr.InconsistentGroupProtocol
-		} else if err := r.s.groups.admit(g, m.Bytes()+len(q.ProtocolType)); err != nil {
+		} else if err := r.s.groups.admit(g, m.Bytes()+len(q.ProtocolType), fresh); err != nil {
 			return r.noteFailure(err)
 		}
 		g.Join(now, q.ProtocolType, m, fresh, func(j group.Joined, err error) { joined, result = j, err; close(done) })

@@ -161,7 +161,8 @@ func (r *request) noteBatch(name partitionName, b *table.Batch, overtakes bool, 
 	switch c := r.c; {
 	case err == nil:
 		delete(c.refused, name)
-	case overtakes || errors.Is(err, table.ErrOutOfOrder): // the client does not begin again with this batch
+	case overtakes, errors.Is(err, table.ErrOutOfOrder), errors.Is(err, kerr.TopicAuthorizationFailed),
+		checkTopicName(name.topic) != nil: // the client does not begin again with this batch
 	case len(c.refused) >= maxPartitions:
 		r.hangUp = true // the client then sends all its batches again, in order
 	case c.refused == nil:

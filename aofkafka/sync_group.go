@@ -19,7 +19,7 @@ func syncGroup(r *request, q *kmsg.SyncGroupRequest, p *kmsg.SyncGroupResponse) 
 	var result error
 	done := make(chan struct{})
 	err := r.onGroup(q.Group, func(g *group.Group, now time.Time) error {
-		if err := r.s.groups.admit(g, size); err != nil {
+		if err := r.s.groups.admit(g, size, false); err != nil {
 			return r.noteFailure(err)
 		}
 		p.ProtocolType, p.Protocol = new(g.Type), new(g.Protocol)

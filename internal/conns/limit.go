@@ -94,7 +94,7 @@ func (c *conn) Close() error {
 // Share returns a listener for a further address, whose connections count against the limit of l. It gets half of
 // them at most, so that its clients cannot keep out those of l.
 func (l *Listener) Share(other net.Listener) *Listener {
-	shared := Limit(Limit(other, max(1, cap(l.taken)/2)), 0)
+	shared := Limit(other, 0)
 	shared.taken = l.taken
-	return shared
+	return Limit(shared, max(1, cap(l.taken)/2))
 }

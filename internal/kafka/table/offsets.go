@@ -57,8 +57,12 @@ func (t *Table) Offsets(group string) []Offset {
 // every few seconds, also while nothing arrives.
 func (t *Table) Commit(group string, offsets []Offset) ([]byte, error) {
 	var changed []Offset
-	more := 0
-	for _, o := range offsets {
+	more, seen := 0, make(map[uint32]bool, len(offsets))
+	for _, o := range slices.Backward(offsets) { // the last offset of a stream counts
+		if seen[o.Stream] {
+			continue
+		}
+		seen[o.Stream] = true
 		old := t.Offset(group, o.Stream)
 		if o.Offset = max(o.Offset, NoOffset); o.Offset == old.Offset {
 			o.MovedMs = old.MovedMs
