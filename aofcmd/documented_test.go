@@ -74,7 +74,7 @@ func TestTheCommandsOfThePagesAreUnderstood(t *testing.T) {
 // Settings that a page shows can be copied as they stand.
 func TestTheSettingsOfThePagesAreUnderstood(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"reference/settings.md", "server/setup.md"} {
+	for _, page := range []string{"reference/settings.md", "server/setup.md", "kafka/guide.md"} {
 		text, err := os.ReadFile(filepath.Join("..", "docs", page))
 		if err != nil {
 			t.Fatal(err)

@@ -62,6 +62,7 @@ var situations = map[string][]situation{
 	"A failover has happened":                  {{"aof promote", aTakeover}},
 	"A failover rolled back records":           {{"they are appended again", keptRecords}},
 	"Requests end in an error":                 {{"corrupt", corruptRequests}},
+	"Kafka requests fail":                      {{"damage", aFetchOfDamagedRecords}},
 }
 
 // Each section of the runbook has a situation, and each of its commands is typed in one. The commands are taken from the page.

@@ -90,6 +90,10 @@ func TestNamesStay(t *testing.T) {
 	h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/livez", nil))
 	requests, _ := gather(t, Requests(h)) // one, whose labels stand for those of all
 	maps.Copy(families, requests)
+	broker := kafkaAfterOneRequest(t, s)
+	broker.Shutdown(ctx)
+	kafka, _ := gather(t, Kafka(broker))
+	maps.Copy(families, kafka)
 	var lines []string
 	for name, f := range families {
 		line := name + " " + strings.ToLower(f.GetType().String())
