@@ -2,7 +2,7 @@
 # continuous integration run the same lines.
 
 .DEFAULT_GOAL := help
-.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-minio soak-seaweedfs soak-send upgrade alerts bench page screenshot bench-quick bench-find bench-against baseline demo man dist deb dist-test deploy-test cross ci clean
+.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-minio soak-seaweedfs soak-send upgrade alerts kafka-clients kafka-faults bench bench-kafka page screenshot bench-quick bench-find bench-against baseline demo man dist deb dist-test deploy-test cross ci clean
 
 BENCHTIME ?= 1s
 OUT ?= bench/results
@@ -53,6 +53,12 @@ soak-send: ## Forty stores send to a server for ten minutes, while they are kill
 alerts: ## Run the alerts of ops/prometheus on stores to which it does what each is about; builds Prometheus first
 	.ci/run alerts
 
+kafka-clients: ## Seven Kafka clients and franz-go's own tests against a real server (needs Node, and micromamba or AOF_KAFKA_PYTHON)
+	.ci/run kafka-all
+
+kafka-faults: ## Kafka clients through kills, failovers, a full disk, damage and bad input, at the whole size
+	cd test/kafka && AOF_TESTS=whole go test -count=1 -v -timeout 20m -run 'Fault|BadInput' .
+
 upgrade: ## Kill this version at each step of taking over a store of each release, and mix their servers and clients (Linux; needs the whole history)
 	AOF_UPGRADE=1 go test -count=1 -v -timeout 0 -run '^TestUpgrade$$' ./test/released
 
@@ -71,6 +77,9 @@ bench-quick: ## The table of docs/benchmarks.md, in ten minutes: new stores besi
 
 bench-find: ## aof cat --find beside zstd -dc | grep, in 1 GiB of packed lines: five minutes
 	go test ./aofcmd -run '^$$' -bench '^BenchmarkFind$$' -benchtime 5x -timeout 30m -find-mib 1024
+
+bench-kafka: ## The Kafka listener beside franz-go's kfake and the HTTP API
+	cd test/kafka && go test -tags all -run '^$$' -bench . -benchtime 1x -timeout 20m .
 
 bench-against: ## Is anything slower than at COMMIT (HEAD)? BENCHFLAGS='-rows P2,P3 -quick -pairs 20' is shorter
 	cd bench && GOWORK=off go run -tags alone . -against $(COMMIT) -out $(abspath $(OUT)) $(BENCHFLAGS)
@@ -104,4 +113,4 @@ ci: ## Everything .ci/run does
 	.ci/run
 
 clean: ## Remove what builds and tools left behind
-	rm -rf .cache aof dist internal/page/browser/node_modules
+	rm -rf .cache aof dist internal/page/browser/node_modules test/kafka/testdata/node_modules
