@@ -141,7 +141,7 @@ func listenFor(ctx context.Context, a *app, o *settings.Server, log *slog.Logger
 	if s, err = serve.Listen(ctx, so); err != nil {
 		return nil, listenFailure(o, o.Listen, err)
 	}
-	if err := s.ListenKafka(ctx); err != nil {
+	if err := s.CheckKafka(ctx); err != nil {
 		_ = s.Close() // it has served no request of the store
 		return nil, listenFailure(o, o.KafkaListen, err)
 	}

@@ -52,6 +52,7 @@ func init() {
 		handle(0, 4, asCoordinator, listGroups),
 		handle(0, 5, asCoordinator, describeGroups),
 		handle(0, 2, asCoordinator, deleteGroups),
+		handle(0, 1, asCoordinator, consumerGroupHeartbeat),
 
 		handle(0, 7, asController, createTopics),
 		handle(0, 3, asController, createPartitions),

@@ -21,7 +21,6 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/aof2/aof"
@@ -141,8 +140,8 @@ func (s *Server) enter() bool {
 	return open
 }
 
-// Serve accepts connections until Shutdown is called or the listener fails, and closes the listener. For TLS, pass the
-// result of tls.NewListener.
+// Serve accepts connections until Shutdown is called or the listener is closed, and closes the listener. Other errors,
+// such as a lack of files, are logged and retried. For TLS, pass the result of tls.NewListener.
 func (s *Server) Serve(l net.Listener) error {
 	defer l.Close()
 	defer context.AfterFunc(s.ending, func() { _ = l.Close() })() // Accept reports it
@@ -153,10 +152,11 @@ func (s *Server) Serve(l net.Listener) error {
 			s.Accept(c)
 		case s.ending.Err() != nil:
 			return ErrClosed
-		case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
-			time.Sleep(100 * time.Millisecond) // nothing tells when a file is closed
-		default:
+		case errors.Is(err, net.ErrClosed):
 			return err
+		default:
+			s.host.Warn("kafka accept", "a Kafka connection could not be accepted", slog.String("error", err.Error()))
+			time.Sleep(100 * time.Millisecond) // nothing tells when the cause has passed
 		}
 	}
 }

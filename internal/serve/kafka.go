@@ -3,28 +3,30 @@ package serve
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
-	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/aofhttp"
 	"github.com/aof2/aof/aofkafka"
+	"github.com/aof2/aof/aofprom"
 	"github.com/aof2/aof/internal/conns"
 )
 
-// kafkaPort is the address for Kafka clients. Like that for HTTP, it stays open while the store is reopened.
+// kafkaPort is the address for Kafka clients. Unlike that for HTTP, it is open only while a store is served, because
+// clients turn to the other machine of a pair when a connection is refused, and not when it is merely closed.
 type kafkaPort struct {
-	l         net.Listener                    // nil without Options.KafkaListen
-	broker    atomic.Pointer[aofkafka.Server] // nil while no store is served
-	accepting sync.WaitGroup
+	addr    net.Addr         // nil without Options.KafkaListen
+	broker  *aofkafka.Server // nil while no store is served
+	serving sync.WaitGroup
 }
 
-// ListenKafka opens Options.KafkaListen, if that is set. It must be called before the store is served.
-func (s *Server) ListenKafka(ctx context.Context) error {
+// CheckKafka makes sure that Options.KafkaListen can be opened, if it is set, and chooses the port if that is 0. It
+// must be called before a store is served.
+func (s *Server) CheckKafka(ctx context.Context) error {
 	if s.o.KafkaListen == "" {
 		return nil
 	}
@@ -32,50 +34,40 @@ func (s *Server) ListenKafka(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	k := &s.kafka
-	if k.l = conns.Limit(l, conns.Others); s.l != nil {
-		k.l = s.l.Share(l)
-	}
-	if s.cert != nil {
-		k.l = tls.NewListener(k.l, &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: s.cert.get})
-	}
-	k.accepting.Go(func() {
-		for {
-			c, err := k.l.Accept()
-			switch broker := k.broker.Load(); {
-			case errors.Is(err, net.ErrClosed):
-				return
-			case err != nil:
-				s.o.Logger.Warn("a Kafka connection could not be accepted", "error", err)
-				time.Sleep(time.Second) // nothing tells when files or memory are available again
-			case broker == nil:
-				_ = c.Close() // the client tries again, or tries the other machine
-			default:
-				broker.Accept(c)
-			}
-		}
-	})
-	return nil
+	s.kafka.addr = l.Addr()
+	return l.Close()
 }
 
 // KafkaAddr is the address for Kafka clients, nil for none.
-func (s *Server) KafkaAddr() net.Addr {
-	if s.kafka.l == nil {
+func (s *Server) KafkaAddr() net.Addr { return s.kafka.addr }
+
+// beginKafka lets Kafka clients use a store, if there is an address for them.
+func (s *Server) beginKafka(ctx context.Context, store *aof.Store, h *aofhttp.Handler, r prometheus.Registerer) error {
+	k, o := &s.kafka, s.o.Kafka
+	if k.addr == nil {
 		return nil
 	}
-	return s.kafka.l.Addr()
-}
-
-// beginKafka lets Kafka clients use a store. The result is nil if there is no address for them.
-func (s *Server) beginKafka(store *aof.Store, h *aofhttp.Handler) (*aofkafka.Server, error) {
-	if s.kafka.l == nil {
-		return nil, nil
-	}
-	o := s.o.Kafka
 	o.HTTP, o.Allow = h, s.allowKafka
 	broker, err := aofkafka.New(store, o)
-	s.kafka.broker.Store(broker)
-	return broker, err
+	if err != nil {
+		return err
+	}
+	k.broker = broker
+	r.MustRegister(aofprom.Kafka(broker))
+	l, err := listenOn(ctx, &s.o, k.addr.String())
+	switch {
+	case err != nil:
+		return err
+	case s.l == nil:
+		l = conns.Limit(l, conns.Others)
+	default:
+		l = s.l.Share(l)
+	}
+	if s.cert != nil {
+		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: s.cert.get})
+	}
+	k.serving.Go(func() { _ = broker.Serve(l) }) // it ends only with Shutdown
+	return nil
 }
 
 // allowKafka also lets guests use groups, without which most Kafka clients cannot read at all.
@@ -87,17 +79,11 @@ func (s *Server) allowKafka(r *http.Request) (aofhttp.Caller, error) {
 	return caller, err
 }
 
-// leave returns when no Kafka request uses the store. Those that have not ended with ctx are aborted.
+// leave closes the address, and returns when no Kafka request uses the store. Requests that outlast ctx are aborted.
 func (k *kafkaPort) leave(ctx context.Context) {
-	if broker := k.broker.Swap(nil); broker != nil {
-		broker.Shutdown(ctx)
-	}
-}
-
-// close closes the address. It may be called again.
-func (k *kafkaPort) close() {
-	if k.l != nil {
-		_ = k.l.Close() // nothing is written to a listener
-		k.accepting.Wait()
+	if k.broker != nil {
+		k.broker.Shutdown(ctx)
+		k.serving.Wait()
+		k.broker = nil
 	}
 }

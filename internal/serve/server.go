@@ -221,10 +221,8 @@ func (s *Server) begin(ctx context.Context, store *aof.Store, ready func() error
 		return nil, err
 	}
 	numbers.MustRegister(aofprom.New(store, &aofprom.Options{Streams: s.o.MetricsOf}), aofprom.Requests(sh.h))
-	if broker, err := s.beginKafka(store, sh.h); err != nil {
+	if err := s.beginKafka(ctx, store, sh.h, numbers); err != nil {
 		return nil, err
-	} else if broker != nil {
-		numbers.MustRegister(aofprom.Kafka(broker))
 	}
 	if sh.local, err = aofhttp.ServeLocal(s.o.Dir, sh.h); err != nil {
 		return nil, err
@@ -264,7 +262,6 @@ func (s *Server) shutdown(ctx context.Context, drain func()) error {
 	if s.l != nil {
 		_ = s.l.Close() // a client that connects from here on waits for the next server
 	}
-	s.kafka.close()
 	drain()
 	s.kafka.leave(ctx)
 	s.conns.Part(ctx)
@@ -294,7 +291,6 @@ func (s *Server) pause(d time.Duration) {
 
 // Close ends a server that Serve was not called for.
 func (s *Server) Close() error {
-	s.kafka.close()
 	err := s.http.Close()
 	if served := <-s.served; !errors.Is(served, http.ErrServerClosed) {
 		err = errors.Join(err, served)
