@@ -89,9 +89,9 @@ func TestAChildThatFailsSaysWhy(t *testing.T) {
 }
 
 func TestOpeningIsMeasuredAgainAndAgain(t *testing.T) {
-	open, tail := openBytes, tailBytes
-	openBytes, tailBytes = 2<<20, 1<<20
-	t.Cleanup(func() { openBytes, tailBytes = open, tail })
+	open, tail, singles := openBytes, tailBytes, singlesBytes
+	openBytes, tailBytes, singlesBytes = 2<<20, 1<<20, 64<<10
+	t.Cleanup(func() { openBytes, tailBytes, singlesBytes = open, tail, singles })
 	for name, of := range map[string]contestant{"clean": newOpening("", true), "killed": newOpening("", false), "many": newOpeningMany} {
 		t.Run(name, func(t *testing.T) {
 			s, err := of(t.TempDir(), work{size: 1 << 10, streams: 100})

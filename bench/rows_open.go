@@ -1,9 +1,14 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"time"
+
+	"github.com/aof2/aof"
 )
 
 // What a log holds that is opened, and how much a run appends before the process ends, so that there is
@@ -11,6 +16,8 @@ import (
 var (
 	openBytes = 1 << 30
 	tailBytes = 64 << 20
+
+	singlesBytes = int64(48 << 20) // in the open file
 )
 
 // openings is how often a log is opened for one sample, with a part of tailBytes appended each time. What opening reads depends on how full
@@ -43,6 +50,10 @@ func opened() []cell {
 			reference: "f: tail twice + 10 ms", ours: newOpening("", false), other: newExtentLoop, checks: []check{tail},
 		},
 		{
+			name: "open + append, clean, file of single appends", work: work{size: 160, streams: 1}, quick: true,
+			ours: newOpeningSingles, checks: []check{limit("open + append", seconds, slack.Seconds(), sample.each)},
+		},
+		{
 			name: "open + append, 10,000 streams", work: work{size: 1 << 10, streams: 10_000}, quick: true,
 			reference: "h: snapshot five times + 10 ms", ours: newOpeningMany, other: newSnapshotLoop, checks: []check{snapshot},
 		},
@@ -71,6 +82,29 @@ func newOpening(log string, clean bool) contestant {
 			},
 		}, nil
 	}
+}
+
+// newOpeningSingles has an open file that is nearly full of frames with one record each, which take longest to read.
+func newOpeningSingles(dir string, w work) (side, error) {
+	return &opening{
+		job: job{Dir: filepath.Join(dir, "log"), Size: w.size, Clean: true},
+		first: func(j job) error {
+			ctx := context.Background()
+			store, err := aof.Open(ctx, j.Dir, nil)
+			if err != nil {
+				return err
+			}
+			st, err := store.CreateStream(ctx, streamName(0), nil)
+			b := &aof.Batch{Records: []aof.Entry{{Data: noise(w.size)}}, Ack: aof.AckAccepted}
+			for full := int64(0); err == nil && full < singlesBytes; {
+				if _, err = st.AppendBatch(ctx, b); st.Bounds().Next%1000 == 0 {
+					files := store.Files()
+					full = files[slices.IndexFunc(files, func(f aof.FileInfo) bool { return f.State == aof.FileOpen })].DataBytes
+				}
+			}
+			return errors.Join(err, store.Close())
+		},
+	}, nil
 }
 
 // newOpeningMany has streams and hardly a record.

@@ -250,6 +250,7 @@ func (j *Journal) recordEnd() error {
 		f.SetEnd(j.leader.end)
 	}
 	j.Sealer.outline()
+	j.Sealer.outlineOpen(f)
 	j.Directory.hold()
 	defer j.Directory.release()
 	c := &j.Directory.current

@@ -69,7 +69,7 @@ func (r *Recovery) Attach(files []SealedFile, streams []StreamState) *Journal {
 		}
 	}
 	r.collectRecycled(byID)
-	j.killed = !r.found.Clean
+	j.killed, j.Sealer.metDamage = !r.found.Clean, len(r.found.Damage) > 0
 	r.growFiles()
 	r.repairFiles()
 	r.closeRest()

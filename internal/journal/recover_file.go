@@ -24,7 +24,7 @@ func (r *Recovery) take(i int, c *candidate) error {
 		return r.takeSealed(c)
 	}
 	if known {
-		if done, err := r.takeOutlined(c.file, end); done || err != nil {
+		if done, err := r.takeOutlined(c.file, end, false); done || err != nil {
 			return err
 		}
 	}
@@ -41,6 +41,9 @@ func (r *Recovery) take(i int, c *candidate) error {
 		limit = max(limit, acknowledged)
 		if !more {
 			limit = acknowledged // nothing was ever written after the clean end
+			if done, err := r.takeOutlined(c.file, limit, true); done || err != nil {
+				return err
+			}
 		}
 	}
 	if acknowledged == 0 && r.orphaned(i) {

@@ -42,6 +42,9 @@ func (r *Recovery) frame(f *File, w *segment.Walker, lanes map[uint32]bool) erro
 	r.j.mu.place = max(r.j.mu.place, nextPlace(w))
 	switch fr.Kind {
 	case segment.KindControl:
+		if f.ID == r.j.Directory.current.CleanFile { // appends continue in this file, and its outline lists all decisions
+			r.j.mu.lanes[0].Add(f.File, fr.Extent(), fr.Last()+1)
+		}
 		return r.decisions(w)
 	case segment.KindData:
 		r.data(f, fr)

@@ -7,13 +7,13 @@ import (
 	"github.com/aof2/aof/internal/segment"
 )
 
-// takeOutlined takes a complete file from its outline. If no outline fits, it returns false and has taken only
-// decisions: then the data has to be read.
-func (r *Recovery) takeOutlined(f *File, end int64) (bool, error) {
+// takeOutlined takes a complete file from its outline, or with open the file of a clean end. If no outline fits, it
+// returns false and has taken only decisions: then the data has to be read.
+func (r *Recovery) takeOutlined(f *File, end int64, open bool) (bool, error) {
 	if r.j.view {
 		return false, nil // a view has to find damage, so it reads the data
 	}
-	o, err := segment.ReadOutline(f, f.ID, f.Nonce, end, f.Size())
+	o, err := segment.ReadOutline(f, f.ID, f.Nonce, end, f.Size(), open)
 	if errors.Is(err, segment.ErrNotSegment) || errors.Is(err, segment.ErrDamaged) || errors.Is(err, segment.ErrVersion) {
 		return false, nil
 	}
@@ -22,40 +22,51 @@ func (r *Recovery) takeOutlined(f *File, end int64) (bool, error) {
 	}
 	f.SetEnd(end)
 	f.SetState(read.StateRolled)
-	runs := o.Runs
-	if len(runs) > 0 && runs[0].Ordinal == 0 {
-		if err := r.indexedDecisions(f, runs[0]); err != nil {
+	if len(o.Runs) > 0 && o.Runs[0].Ordinal == 0 {
+		if err := r.indexedDecisions(f, o.Runs[0]); err != nil {
 			return false, err
 		}
-		r.addRun(f, r.j.mu.lanes[0], runs[0])
-		runs = runs[1:]
 	}
-	lanes := make([]*Lane, len(runs))
-	for i, run := range runs {
-		if lanes[i] = r.lane(run.Ordinal); lanes[i] == nil && !r.sink.Gone(run.Ordinal) || lanes[i] != nil && run.First < lanes[i].next {
+	lanes := make([]*Lane, len(o.Runs))
+	for i, run := range o.Runs {
+		l := r.lane(run.Ordinal)
+		if lanes[i] = l; l == nil && !r.sink.Gone(run.Ordinal) || l != nil && l.isStream() && run.First < l.next {
 			return false, nil // reading the data shows exactly what is wrong
 		}
 	}
 	f.unread, f.lanes = true, int(o.Streams)
 	r.outlined, r.decided = true, max(r.decided, o.Decided)
-	for i, run := range runs {
-		l := lanes[i]
+	for i, run := range o.Runs {
+		l, oldest := lanes[i], run.Extents[0].Newest
 		if l == nil {
 			continue // the stream has been deleted
 		}
-		if run.First > l.next {
-			r.gap(f, run.Extents[0].Off, l, run.First-1)
+		if l.isStream() {
+			if run.First > l.next {
+				r.gap(f, run.Extents[0].Off, l, run.First-1)
+			}
+			l.next = run.Last + 1
 		}
-		l.next = run.Last + 1
-		r.addRun(f, l, run)
+		if open {
+			oldest = o.Oldest[i]
+		}
+		r.addRun(f, l, run, oldest)
+	}
+	if open {
+		f.SetState(read.StateOpen)
+		f.frames, r.j.mu.place = int(o.Frames), max(r.j.mu.place, o.Place)
+		r.step("%s was closed cleanly, and its outline locates its records: its data is read when it is sealed", f.Name())
+		return true, nil
 	}
 	r.step("%s is complete, and its outline locates its records: its data is read when it is sealed", f.Name())
 	return true, nil
 }
 
 // addRun adds a run of an outline to its lane.
-func (r *Recovery) addRun(f *File, l *Lane, x segment.Run) {
-	added := &read.Run{File: f.File, First: x.First, Last: x.Last, Bytes: x.Bytes(), Newest: x.Newest(), Oldest: x.Extents[0].Newest, Extents: x.Extents}
+func (r *Recovery) addRun(f *File, l *Lane, x segment.Run, oldest int64) {
+	added := &read.Run{
+		File: f.File, First: x.First, Last: x.Last, Bytes: x.Bytes(), Newest: x.Newest(), Oldest: oldest, Extents: x.Extents,
+	}
 	l.AddRun(added)
 	r.j.mu.lastTime = max(r.j.mu.lastTime, added.Newest)
 }

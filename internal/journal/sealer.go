@@ -17,6 +17,8 @@ type Sealer struct {
 	dir *Directory
 
 	states map[uint32]digestState // by ordinal; only Seal uses them
+
+	metDamage bool // Open has reported damage
 }
 
 // Seal is what a sealed file holds.

@@ -15,9 +15,9 @@ import (
 // learns this from their outlines, without reading the data. An outline is made from the lanes, so it also covers
 // frames that are damaged later. Such damage is found when the file is sealed or read, and no seq is given twice.
 
-// outline writes the outlines of complete files that have none. The open file gets none. Neither does a file that an
-// earlier life wrote to: Open reports the damage of such a file in each life. The sealer calls outline, and so does
-// Close after the sealer has ended. A failure to write an outline is ignored.
+// outline writes the outlines of complete files that have none. A file that an earlier life wrote to gets none: Open
+// reports the damage of such a file in each life. The sealer calls outline, and so does Close after the sealer has
+// ended. A failure to write an outline is ignored.
 func (sl *Sealer) outline() {
 	sl.mu.Lock()
 	var files []*File
@@ -48,6 +48,35 @@ func (sl *Sealer) outline() {
 		// after a failure, the next life reads the file
 		_ = f.putOutline(segment.Outline{ID: f.ID, Nonce: f.Nonce, DataEnd: f.End(), Decided: decided, Streams: streams, Runs: runs[f.File]})
 	}
+}
+
+// leastOutlined is the size from which the open file gets an outline. Reading less takes about a millisecond, and finds
+// damage sooner.
+const leastOutlined = 1 << 20
+
+// outlineOpen writes the outline of the open file at a clean end. If no frame was written since Open, an earlier outline
+// is still there. After damage or a failed write there is none, so that the next Open reads the file.
+func (sl *Sealer) outlineOpen(f *File) {
+	sl.mu.Lock()
+	o := segment.Outline{
+		ID: f.ID, Nonce: f.Nonce, DataEnd: f.End(), Decided: sl.mu.lanes[0].Durable(), Streams: uint32(sl.mu.slot.lanes),
+		Open: true, Place: sl.mu.place, Frames: uint64(sl.mu.slot.frames),
+	}
+	due := f.End() >= leastOutlined && sl.mu.stats.Rounds > 0 && sl.mu.stats.Poisoned == 0 && !sl.metDamage
+	lanes := slices.Collect(maps.Values(sl.mu.lanes))
+	sl.mu.Unlock()
+	if !due {
+		return
+	}
+	slices.SortFunc(lanes, func(a, b *Lane) int { return cmp.Compare(a.Ordinal, b.Ordinal) })
+	for _, l := range lanes {
+		if l.EndsIn(f.File) {
+			r, _ := l.RunIn(f.File)
+			o.Runs = append(o.Runs, segment.Run{Ordinal: l.Ordinal, First: r.First, Last: r.Last, Extents: r.Extents})
+			o.Oldest = append(o.Oldest, r.Oldest)
+		}
+	}
+	_ = f.putOutline(o) // after a failure, the next Open reads the file
 }
 
 // outlineRuns adds the lane's runs for the files that are keys of runs. oldest is the id of the first of them.
