@@ -373,6 +373,14 @@ func (p *part) Until(off int64) {
 	}
 }
 
+// Expect implements read.Body. An object is fetched and decoded ahead by the cold tier itself. A sliced segment lies in
+// many short stretches, between those of other streams.
+func (p *part) Expect(off, length int64) {
+	if local, ok := p.pack.(*warm.Pack); ok && p.err == nil && p.sliced == nil {
+		local.Expect(p.off+off, length)
+	}
+}
+
 // Release implements read.Body.
 func (p *part) Release() {
 	if p.err == nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"runtime"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -140,7 +141,8 @@ func TestDamageOfWhatWasDecodedAheadIsLeftToReaders(t *testing.T) {
 			hold := make(chan struct{})
 			var wg sync.WaitGroup
 			wg.Go(func() {
-				p.cache.frames.ahead(p, table.Frame(1), func(int) {}, func([]byte) error { <-hold; return errBroken })
+				fill, _ := p.cache.frames.ahead(p, table.Frame(1), func(int) {})
+				fill(func([]byte) error { <-hold; return errBroken })
 			})
 			synctest.Wait()
 			n := int64(100)
@@ -170,4 +172,29 @@ func TestDamageOfWhatWasDecodedAheadIsLeftToReaders(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Expect reads each frame once, within the memory for frames that are decoded ahead, and leaves damage to the reader.
+func TestExpectedFramesAreDecodedBeforeTheyAreRead(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	want := makePack(t, 1, 40)
+	p, m, table := want.copyOf(t, newCache(t, 32<<20), "a")
+	bad := table.Frame(3)
+	m.file[bad.StoredOff+bad.StoredLen/2]++
+	p.Expect(100, table.Frame(2).Off)
+	p.Expect(100, table.Frame(2).Off)
+	b := make([]byte, bad.Off)
+	if _, err := p.ReadAt(t.Context(), b, 0); err != nil || !bytes.Equal(b, want.raw[:bad.Off]) || m.reads != 3 {
+		t.Errorf("three frames took %d reads of the source: %v", m.reads, err)
+	}
+	p.Expect(bad.Off, int64(len(want.raw)))
+	if n := p.cache.early(); n > 32<<20/earlyShare || n < 32<<20/earlyShare/2 {
+		t.Errorf("%d bytes are decoded ahead", n)
+	}
+	if n, err := p.ReadAt(t.Context(), b, bad.Off); n != 0 || !errors.Is(err, ErrDamaged) {
+		t.Errorf("the damaged frame gives %d bytes and %v", n, err)
+	}
+	if p.cache.Clear(); len(p.cache.frames.mu.filling) > 0 {
+		t.Error("Clear has returned while frames are being decoded")
+	}
 }

@@ -2,6 +2,8 @@ package packs
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/aof2/aof/internal/ctxerr"
@@ -22,9 +24,10 @@ type frames struct {
 		entries map[frameKey]*entry
 		fresh   []*entry // oldest first
 		kept    []*entry
-		bytes   int64 // of fresh and kept
-		young   int64 // of fresh
-		early   int64 // bytes of unread frames that were, or are being, decoded ahead
+		bytes   int64           // of fresh and kept
+		young   int64           // of fresh
+		early   int64           // bytes of unread frames that were, or are being, decoded ahead
+		filling map[*entry]bool // that are being decoded ahead, also if they were dropped meanwhile
 		reads   uint64
 		went    map[frameKey]uint64
 		order   []frameKey // keys of went, oldest first; some may no longer be in went
@@ -69,7 +72,7 @@ const (
 
 func newFrames(limit int64) *frames {
 	c := &frames{limit: limit}
-	c.mu.entries, c.mu.went = map[frameKey]*entry{}, map[frameKey]uint64{}
+	c.mu.entries, c.mu.went, c.mu.filling = map[frameKey]*entry{}, map[frameKey]uint64{}, map[*entry]bool{}
 	return c
 }
 
@@ -119,32 +122,32 @@ func (c *frames) fill(e *entry, f seekable.Frame, buf []byte, load func(dst []by
 	e.err = load(e.data)
 }
 
-// ahead calls load to decode a frame that a reader will need, unless it is cached. It returns false if there is no room
-// until some frames that were decoded ahead have been read. The frame's first reader calls taken with the last frame
-// that it will read. Errors are not reported: the reader then decodes the frame itself.
-func (c *frames) ahead(by *Copy, f seekable.Frame, taken func(last int), load func(dst []byte) error) bool {
+// ahead adds an entry for a frame that a reader will need, and returns the function that has load decode it, which must
+// be called. If the frame is cached, that function is nil. ok is false if there is no room until some frames that were
+// decoded ahead have been read. The frame's first reader calls taken with the last frame that it will read. Errors are
+// not reported: the reader then decodes the frame itself.
+func (c *frames) ahead(by *Copy, f seekable.Frame, taken func(last int)) (fill func(load func([]byte) error), ok bool) {
 	size := int64(seekable.Room(f))
 	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.entries[by.key(f)] != nil {
+		return nil, true
+	}
 	if c.mu.early+size > c.limit/earlyShare {
 		c.dropWhereLocked(func(e *entry) bool { return e.early != nil && c.mu.reads-e.since > idleReads })
 	}
 	if f.Len > c.limit/largeShare || c.mu.early+size > c.limit/earlyShare {
-		c.mu.Unlock()
-		return false
-	}
-	if c.mu.entries[by.key(f)] != nil {
-		c.mu.Unlock()
-		return true
+		return nil, false
 	}
 	e := &entry{key: by.key(f), by: by, done: make(chan struct{}), early: taken, since: c.mu.reads}
-	c.mu.entries[e.key] = e
+	c.mu.entries[e.key], c.mu.filling[e] = e, true
 	c.mu.early += size
 	buf := c.roomLocked(size)
-	c.mu.Unlock()
-	c.fill(e, f, buf, load)
-	e.quit = true
-	c.loaded(e)
-	return true
+	return func(load func([]byte) error) {
+		c.fill(e, f, buf, load)
+		e.quit = true
+		c.loaded(e)
+	}, true
 }
 
 // readLocked notes that an entry is read. If this is the first read after decoding ahead, it returns the callback.
@@ -182,6 +185,7 @@ func (c *frames) loaded(e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(e.done)
+	delete(c.mu.filling, e)
 	size := int64(cap(e.data))
 	switch {
 	case e.gone:
@@ -295,8 +299,16 @@ func (c *frames) forget(k Known) {
 	c.drop(func(e *entry) bool { return e.key.pack == k.ID && e.key.sum == k.Checksum })
 }
 
-// clear drops all frames.
-func (c *frames) clear() { c.drop(func(*entry) bool { return true }) }
+// clear drops all frames, and waits for those that are being decoded ahead.
+func (c *frames) clear() {
+	c.mu.Lock()
+	c.dropWhereLocked(func(*entry) bool { return true })
+	filling := slices.Collect(maps.Keys(c.mu.filling))
+	c.mu.Unlock()
+	for _, e := range filling {
+		<-e.done
+	}
+}
 
 func (c *frames) drop(which func(e *entry) bool) {
 	c.mu.Lock()

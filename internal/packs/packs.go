@@ -5,8 +5,9 @@
 // The copies of a pack share its frames, and nothing else. A frame that verified is right for every copy, but damage to
 // one copy says nothing about another.
 //
-// Concurrency: nothing here starts a goroutine, and no lock is held while a source or the codec is at work. All methods
-// may be called at the same time. Readers of a frame that is being decoded wait for that, until their context ends.
+// Concurrency: only Expect starts goroutines, which Clear waits for. No lock is held while a source or the codec is at
+// work. All methods may be called at the same time. Readers of a frame that is being decoded wait for that, until their
+// context ends.
 package packs
 
 import (
@@ -86,7 +87,7 @@ func NewCache(frameBytes, tableBytes int64) (*Cache, error) {
 	return c, nil
 }
 
-// Clear lets go of all frames. Reads that are at work go on.
+// Clear lets go of all frames, once those that are being decoded ahead are complete. Reads that are at work go on.
 func (c *Cache) Clear() { c.frames.clear() }
 
 func (c *Cache) take(n int64) *[]byte {
@@ -175,14 +176,6 @@ func lastFrame(t *seekable.Table, f seekable.Frame, end int64) int {
 		return l.Index
 	}
 	return t.Len() - 1
-}
-
-// Ahead decodes a frame from its stored bytes, for a reader that will need it. It returns false if there is no room
-// until some frames that were decoded ahead have been read. The frame's first reader does not ask the source; it calls
-// taken with the last frame that it will read. If the bytes do not verify, the reader fetches and decodes the frame
-// itself.
-func (p *Copy) Ahead(f seekable.Frame, stored []byte, taken func(last int)) bool {
-	return p.cache.frames.ahead(p, f, taken, func(dst []byte) error { return p.cache.decoder.Decode(dst, stored, f) })
 }
 
 // read fills part with the bytes at offset from of one frame. It may write past part, up to room bytes from part's

@@ -55,7 +55,7 @@ func (c *Cursor) fetchBatch(r *Run, e segment.Extent, last uint64) bool {
 	switch c.reach {
 	case reachExtent:
 		last = b.Within(c.next, ExtentBytes)
-	case reachWindow:
+	case reachWindow, reachScan:
 		last = b.Within(c.next, windowBytes)
 	}
 	off, n := b.Span(c.next, last)

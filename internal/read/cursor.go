@@ -60,7 +60,11 @@ const (
 	reachFrames reach = iota // around the one record that was asked for
 	reachExtent
 	reachWindow // extents that touch
+	reachScan   // the same, and the next ones of a pack are decoded meanwhile
 )
+
+// aheadBytes is how far a scan has a pack decoded ahead of its window.
+const aheadBytes = 2 * windowBytes
 
 // Cursor returns a cursor that stands before record seq.
 func (r *Records) Cursor(s *Stream, seq uint64) *Cursor {
@@ -255,7 +259,7 @@ func (c *Cursor) fillFrom(remote bool) error {
 
 func (c *Cursor) fill(remote bool) error {
 	if c.last != 0 {
-		c.reach = min(c.reach+1, reachWindow)
+		c.reach = min(c.reach+1, reachScan)
 	} else {
 		c.reach = reachFrames
 	}
@@ -346,10 +350,8 @@ func (c *Cursor) load(r *Run, where *located) error {
 		return c.damage(0, 0, min(extents[0].First-1, r.Last), "the run index does not list these records")
 	}
 	e := extents[i]
-	if r.File.body != nil && c.wanted.End < r.Last {
-		if at := locate(len(extents), c.wanted.End, r.First, r.Last, func(i int) uint64 { return extents[i].First }); at >= i {
-			r.File.body.Until(extents[at].Off + extents[at].Len)
-		}
+	if r.File.body != nil {
+		c.announce(r, extents, i)
 	}
 	last := r.Last
 	if i+1 < len(extents) {
@@ -401,7 +403,7 @@ func (c *Cursor) choose(r *Run, where *located, i int) (p piece, behind int, nar
 	extents := where.extents
 	e := extents[i]
 	p = piece{e.Off, e.Len, e.First, r.Last}
-	if i++; c.reach == reachWindow {
+	if i++; c.reach >= reachWindow {
 		more, bytes := adjacent(extents[i:], e, windowBytes)
 		if bytes > ExtentBytes && !c.hold(bytes) {
 			more, bytes = adjacent(extents[i:], e, ExtentBytes)

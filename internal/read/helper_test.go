@@ -222,11 +222,13 @@ func (*oneSegment) Lacks(uint32, uint64, uint64) bool { return false }
 // body is a Body in memory, which counts its leases.
 type body struct {
 	*bytes.Reader
-	leases int
+	leases   int
+	expected int64 // the highest offset that a reader has announced
 }
 
 func (b *body) Acquire() bool                           { b.leases++; return true }
 func (b *body) Release()                                { b.leases-- }
+func (b *body) Expect(off, n int64)                     { b.expected = max(b.expected, off+n) }
 func (*body) Until(int64)                               {}
 func (*body) Where(off int64) int64                     { return off }
 func (*body) Within(off, length int64) (from, to int64) { return off, off + length }

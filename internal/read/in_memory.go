@@ -70,6 +70,7 @@ func (b *memoryBody) ReadAt(p []byte, off int64) (int, error) {
 
 func (*memoryBody) Acquire() bool                             { return true }
 func (*memoryBody) Release()                                  {}
+func (*memoryBody) Expect(int64, int64)                       {}
 func (*memoryBody) Until(int64)                               {}
 func (*memoryBody) Where(off int64) int64                     { return off }
 func (*memoryBody) Within(off, length int64) (from, to int64) { return off, off + length }

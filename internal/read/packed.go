@@ -39,6 +39,8 @@ type Body interface {
 	Release()
 	// Until says that the reader of the segment reads nothing at or after off.
 	Until(off int64)
+	// Expect says that the reader is scanning, and will read this range next.
+	Expect(off, length int64)
 	// Where converts an offset in the segment to one in the file or object that holds it, for reports.
 	Where(off int64) int64
 	// Within converts a range of that file or object to the segment's bytes in it. to is 0 if there are none.
@@ -102,6 +104,20 @@ func (c *Cursor) findRun() (r Run, ok bool) {
 	return b, true
 }
 
+// announce tells a segment what will be read of it, beginning with extent i.
+func (c *Cursor) announce(r *Run, extents []segment.Extent, i int) {
+	last := extents[len(extents)-1]
+	if c.wanted.End < r.Last {
+		at := locate(len(extents), c.wanted.End, r.First, r.Last, func(i int) uint64 { return extents[i].First })
+		if last = extents[max(at, i)]; at >= i {
+			r.File.body.Until(last.Off + last.Len)
+		}
+	}
+	if from := extents[i].Off; c.reach == reachScan {
+		r.File.body.Expect(from, min(windowBytes+aheadBytes, last.Off+last.Len-from))
+	}
+}
+
 // switchToPack is called when records next..last are damaged in a hot file. It makes the cursor read them from a
 // segment, as far as the segment has them. It reports this once for each file.
 func (c *Cursor) switchToPack(off int64, last uint64, problem string) bool {
@@ -132,7 +148,7 @@ func (c *Cursor) readFailed(r *Run, where *located, p piece, err error) error {
 		return ErrRefill
 	case r.File.body != nil && c.r.cfg.View && r.File.stale(err) != nil:
 		return r.File.stale(err)
-	case r.File.body != nil && errors.Is(err, segment.ErrDamaged) && c.reach == reachWindow:
+	case r.File.body != nil && errors.Is(err, segment.ErrDamaged) && c.reach >= reachWindow:
 		c.reach = reachExtent
 		return c.load(r, where)
 	case r.File.body != nil && errors.Is(err, segment.ErrDamaged):

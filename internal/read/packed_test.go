@@ -85,3 +85,25 @@ func TestAPackStandsInForADamagedHotFile(t *testing.T) {
 		})
 	}
 }
+
+// Only a scan has a pack decoded ahead, and not beyond the last record that it wants.
+func TestOnlyAScanExpectsWhatFollows(t *testing.T) {
+	s := newStore(t)
+	s.sealed(times(1, batch{ordinal: 1, records: 2000, bytes: 1000})...)
+	s.streams[1].Drop(s.streams[1].Runs()[0].File)
+	s.pack(1, 2000, false)
+	held := s.packed.(*oneSegment).File.body.(*body)
+	c := s.Cursor(s.streams[1], 1)
+	defer c.Release()
+	c.Want(Wanted{End: 1000})
+	for seq := uint64(1); seq <= 1000; seq++ {
+		_, err := step(c)
+		s.must(err)
+		if seq == 200 && held.expected != 0 || seq == 500 && held.expected < 900_000 {
+			t.Errorf("after %d records of 1,000 bytes, %d bytes are expected", seq, held.expected)
+		}
+	}
+	if held.expected > 1_100_000 {
+		t.Errorf("%d bytes are expected for 1,000 records of 1,000 bytes", held.expected)
+	}
+}

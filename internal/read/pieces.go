@@ -18,7 +18,7 @@ const (
 // from on, whose records follow those in p. Records of other streams lie between them. A sequential reader wants these
 // extents next, so one call of TryNext that has to wait is enough for all of them.
 func (c *Cursor) gather(r *Run, where *located, from int, p piece) (more []piece, total int64) {
-	if c.reach != reachWindow || r.Extents != nil || p.n >= gatherBytes {
+	if c.reach < reachWindow || r.Extents != nil || p.n >= gatherBytes {
 		return nil, p.n // it is not known yet whether more is wanted, or where it lies
 	}
 	extents := where.extents

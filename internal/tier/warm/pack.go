@@ -65,6 +65,9 @@ func (p *Pack) ReadAt(b []byte, off int64) (n int, err error) {
 	return n, err
 }
 
+// Expect has the next part of a scan decoded on other processors. The caller holds a lease.
+func (p *Pack) Expect(off, length int64) { p.copy.Expect(off, length) }
+
 // HasBadSector reports whether the disk has failed to read a sector of the file in this life. A later read may succeed.
 func (p *Pack) HasBadSector() bool { return p.unread.Load() }
 

@@ -7,10 +7,10 @@
 // never changes. Other packages decide which packs should exist. Except for an unfinished .tmp, no file is removed here
 // just because no decision about it was found.
 //
-// Concurrency: only Write starts goroutines, to compress frames, and it waits for them. No lock is held while the disk
-// or the codec is at work. All methods may be called at the same time. Readers wait for a frame that is being decoded.
-// Drop and Repair wait for the leases of their pack. Writers of the first packs wait for the directory to be made.
-// Nothing else waits.
+// Concurrency: Write starts goroutines for its frames, and waits for them; so does Close for Expect. No lock is held
+// while the disk or the codec is at work. All methods may be called at the same time. Readers wait for a frame that is
+// being decoded. Drop and Repair wait for the leases of their pack. Writers of the first packs wait for the directory
+// to be made. Nothing else waits.
 package warm
 
 import (
@@ -328,8 +328,8 @@ func (t *Tier) RemoveDropped() error {
 	return failed
 }
 
-// Close ends the tier and waits for nothing. A running read ends with ErrClosed, even if it has read its bytes. A pack
-// that is being written is not finished.
+// Close ends the tier, and waits only for frames that are being decoded ahead. A running read ends with ErrClosed, even
+// if it has read its bytes. A pack that is being written is not finished.
 func (t *Tier) Close() error {
 	t.mu.Lock()
 	t.mu.closed = true
