@@ -1,24 +1,32 @@
 package warm
 
 import (
+	"cmp"
 	"runtime"
 
 	"github.com/aof2/aof/internal/seekable"
 )
 
-// frame is a frame that its own goroutine compresses.
+// frame is a frame that its own goroutine compresses and writes.
 type frame struct {
 	compressor *seekable.Compressor
 	src        []byte
-	done       chan struct{} // signaled when stored and err are set
-	stored     []byte
-	err        error
+	result     *result
 }
 
-// mostAhead is how many frames are compressed at the same time.
+// result says whether a frame and all before it were written.
+type result struct {
+	done chan struct{} // closed when err is set
+	err  error
+}
+
+// mostAhead is how many frames are in progress at the same time.
 func mostAhead() int { return min(runtime.GOMAXPROCS(0), 8) }
 
-// begin starts compressing a frame. If mostAhead frames are in progress, it first waits for the oldest.
+// begin starts compressing and writing a frame. If mostAhead frames are in progress, it first waits for the oldest.
+//
+// Hashing and writing the frames takes as long as building them, so the caller is spared that too. Each goroutine waits
+// for the one before it, and so has the writer's output to itself.
 func (w *writer) begin(src []byte) error {
 	if err := w.catchUp(mostAhead() - 1); err != nil {
 		return err
@@ -31,44 +39,45 @@ func (w *writer) begin(src []byte) error {
 		if err != nil {
 			return err
 		}
-		f = &frame{compressor: c, done: make(chan struct{}, 1)}
+		f = &frame{compressor: c}
 	}
-	f.src = append(f.src[:0], src...)
+	var before *result
+	if n := len(w.ahead); n > 0 {
+		before = w.ahead[n-1].result
+	}
+	f.src, f.result = append(f.src[:0], src...), &result{done: make(chan struct{})}
 	w.ahead = append(w.ahead, f)
 	go func() {
-		f.stored, f.err = f.compressor.Compress(f.src)
-		f.done <- struct{}{}
+		stored, err := f.compressor.Compress(f.src)
+		if before != nil {
+			<-before.done
+			err = cmp.Or(before.err, err)
+		}
+		if err == nil {
+			err = w.encoder.Take(f.src, stored)
+		}
+		if err == nil {
+			err = w.emit(f.src, stored)
+		}
+		f.result.err = err
+		close(f.result.done)
 	}()
 	return nil
 }
 
-// catchUp writes the oldest frames until only left frames remain.
-func (w *writer) catchUp(left int) error {
-	for len(w.ahead) > left {
-		f := w.ahead[0]
-		w.ahead = w.ahead[1:]
-		<-f.done
-		w.spare = append(w.spare, f)
-		err := f.err
-		if err == nil {
-			err = w.encoder.Take(f.src, f.stored)
-		}
-		if err == nil {
-			err = w.out(f.stored)
-		}
-		if err != nil {
-			return err
-		}
-		w.w.Frames++
-		w.w.Raw += int64(len(f.src))
-	}
-	return nil
+// emit writes a frame.
+func (w *writer) emit(src, stored []byte) error {
+	w.w.Frames++
+	w.w.Raw += int64(len(src))
+	return w.out(stored)
 }
 
-// leave waits for the frames still in progress, and discards them.
-func (w *writer) leave() {
-	for _, f := range w.ahead {
-		<-f.done
+// catchUp waits until only left frames are in progress. After an error, it has waited for all.
+func (w *writer) catchUp(left int) (err error) {
+	for len(w.ahead) > left || err != nil && len(w.ahead) > 0 {
+		f := w.ahead[0]
+		<-f.result.done
+		w.ahead, w.spare, err = w.ahead[1:], append(w.spare, f), f.result.err
 	}
-	w.spare, w.ahead = append(w.spare, w.ahead...), nil
+	return err
 }

@@ -38,7 +38,7 @@ type writer struct {
 	back    []byte
 
 	calm  func() bool // reports whether the other processors are idle; nil means never
-	ahead []*frame    // frames that are being compressed, in order
+	ahead []*frame    // frames in progress, in order; until they end, only they use encoder and out
 	spare []*frame    // idle frames, kept for their memory
 
 	file fsys.File
@@ -229,7 +229,7 @@ func (w *writer) encode(build func(add func(unit []byte) error) error, plain boo
 	if err := w.encoder.Reset(); err != nil {
 		return err
 	}
-	defer w.leave()
+	defer func() { _ = w.catchUp(0) }() // frames remain only after an earlier error
 	if err := build(w.add); err != nil {
 		return err
 	}
@@ -293,10 +293,8 @@ func (w *writer) frame(src []byte) error {
 		err = w.checker.Check(stored, src)
 	}
 	if err == nil {
-		err = w.out(stored)
+		err = w.emit(src, stored)
 	}
-	w.w.Frames++
-	w.w.Raw += int64(len(src))
 	return err
 }
 
