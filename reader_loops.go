@@ -22,14 +22,7 @@ func (st *Stream) Read(ctx context.Context, o ReaderOptions) iter.Seq2[Record, e
 			return
 		}
 		defer func() { _ = r.Close() }() // which never fails
-		for rec, err := range r.All(ctx) {
-			if err == nil {
-				rec = rec.keep(r.Cursor())
-			}
-			if !yield(rec, err) {
-				return
-			}
-		}
+		r.each(ctx, true, yield)
 	}
 }
 
@@ -46,10 +39,15 @@ func (r Record) WithCursor(c Cursor) Record {
 
 // keep returns the record with a copy of its Data, and with its Cursor.
 func (r Record) keep(c Cursor) Record {
-	data := make([]byte, len(r.Data))
-	copy(data, r.Data)
-	r.Data, r.after = data, c
+	r.Data, r.after = copyOf(r.Data), c
 	return r
+}
+
+// copyOf returns a copy that is never nil, and has no spare capacity.
+func copyOf(data []byte) []byte {
+	own := make([]byte, len(data))
+	copy(own, data)
+	return own
 }
 
 // Clone returns the record with a copy of its Data, which may be kept.
@@ -62,34 +60,32 @@ func (r Record) Clone() Record {
 //
 // Each record is valid until the next iteration. To keep it, use Record.Clone, or Stream.Read instead of a Reader.
 func (r *Reader) All(ctx context.Context) iter.Seq2[Record, error] {
-	return func(yield func(Record, error) bool) {
-		for {
-			found, err := r.nextInto(ctx, nil)
-			if err == nil && len(found.Attrs) == 0 && !r.lends {
-				// A Record that is built in the call is not copied, which saves a tenth for small records.
-				if !yield(Record{
-					Seq: Seq(found.Seq), Time: time.UnixMilli(found.TimeMs), Data: found.Payload,
-					after: r.cursorOf(found),
-				}, nil) {
-					return
-				}
-				continue
-			}
+	return func(yield func(Record, error) bool) { r.each(ctx, false, yield) }
+}
+
+// each is the loop of All. With keep, each record has its own Data, and a complete Cursor.
+func (r *Reader) each(ctx context.Context, keep bool, yield func(Record, error) bool) {
+	for more := true; more; {
+		found, err := r.nextInto(ctx, nil)
+		// A Record that is built in the call is not copied, which saves up to a third for small records.
+		switch plain := err == nil && len(found.Attrs) == 0; {
+		case plain && keep:
+			more = yield(Record{
+				Seq: Seq(found.Seq), Time: time.UnixMilli(found.TimeMs), Data: copyOf(found.Payload), after: r.Cursor(),
+			}, nil)
+		case plain && !r.lends:
+			more = yield(Record{
+				Seq: Seq(found.Seq), Time: time.UnixMilli(found.TimeMs), Data: found.Payload, after: r.cursorOf(found),
+			}, nil)
+		default:
 			var rec Record
 			if err == nil {
 				err = r.record(&rec, found)
 			}
-			switch {
-			case err == nil:
-				if !yield(rec, nil) {
-					return
-				}
-			case errors.Is(err, io.EOF):
-				return
-			default:
-				yield(Record{}, err)
-				return
+			if err == nil && keep {
+				rec = rec.keep(r.Cursor())
 			}
+			more = !errors.Is(err, io.EOF) && yield(rec, err) && err == nil
 		}
 	}
 }
