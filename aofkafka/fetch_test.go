@@ -205,7 +205,7 @@ func TestASlowBucketDoesNotHoldUpOtherPartitions(t *testing.T) {
 		c.send(fetch(time.Minute, 0, 0))
 		kit.PassTime(50 * time.Millisecond)
 		c.prompt().fetched(nil, "", "0:hot")
-		b.dial().expect(fetch(0, 0), nil) // Shutdown has to close the reader of this connection
+		b.dial().expect(fetch(0, 0), nil)      // Shutdown has to close the reader of this connection
 		for _, from := range []int64{100, 0} { // the consumer seeks while its reader waits
 			_, err := c.consume(from)
 			kit.Expect(t, "consume", err, nil)
