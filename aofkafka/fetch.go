@@ -66,6 +66,7 @@ func fetch(r *request, q *kmsg.FetchRequest, p *kmsg.FetchResponse) {
 			f.parts = append(f.parts, part)
 		}
 	}
+	r.keepOnly(len(q.Topics) + len(f.parts))
 	r.later = func() {
 		r.within(requestWait)
 		buf := buffers.Get().(*[]byte)

@@ -112,7 +112,7 @@ func TestRefusalsOfGroups(t *testing.T) {
 
 func TestAFullGroupRefusesOnlyNewMembers(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		b := serve(t, aoftest.Memory(t, aoftest.Small()), aofkafka.Options{}, 2<<30)
+		b := serve(t, aoftest.Memory(t, aoftest.Small()), aofkafka.Options{}, 0)
 		c := b.dial()
 		large := func(m member) *kmsg.JoinGroupRequest {
 			q := m.join()

@@ -43,7 +43,8 @@ func joinGroup(r *request, q *kmsg.JoinGroupRequest, p *kmsg.JoinGroupResponse) 
 		g.Join(now, q.ProtocolType, m, fresh, func(j group.Joined, err error) { joined, result = j, err; close(done) })
 		return nil
 	})
-	p.MemberID, p.Protocol = q.MemberID, new("")
+	p.MemberID, p.Protocol, q.Protocols = q.MemberID, new(""), nil
+	r.keepOnly(len(m.Protocols))
 	r.later = func() {
 		if err == nil {
 			if err = r.awaitGroup(q.Group, done); err == nil {

@@ -16,6 +16,8 @@ const (
 	// The limit on requests covers it. So small requests go on while stalled clients hold the budget of their caller.
 	freeBytes  = 32 << 10
 	memoryWait = 5 * time.Second
+
+	elementBytes = 512 // for a topic or a partition of a request, until it is answered
 )
 
 // errBusy is a refusal of the memory budget that may pass.
@@ -48,6 +50,12 @@ func (a *account) Hold(bytes int64) error {
 
 // shrink gives back all memory beyond used.
 func (a *account) shrink(used int64) { _ = a.Hold(used - a.used) } // which is never refused
+
+// keepOnly gives back the memory for decoding before a long wait, during which the request has only so many elements
+// beside its bytes.
+func (r *request) keepOnly(elements int) {
+	r.body.shrink(min(r.body.used, r.body.used/decodedWeight+int64(elements)*elementBytes))
+}
 
 // await calls done whenever memory has been given back, until it reports true or memoryWait has passed.
 func (r *request) await(a *account, done func() bool) {

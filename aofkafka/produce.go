@@ -16,9 +16,6 @@ import (
 	"github.com/aof2/aof/internal/kafka/table"
 )
 
-// elementBytes is the memory for a topic or a partition of a Produce request, until it is answered.
-const elementBytes = 512
-
 // decodeProduce is ProduceRequest.ReadFrom within the memory budget. That method trusts the lengths of arrays, with
 // which the largest request could take gigabytes.
 func decodeProduce(r *request, q *kmsg.ProduceRequest, b *kbin.Reader) error {

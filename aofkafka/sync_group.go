@@ -29,6 +29,8 @@ func syncGroup(r *request, q *kmsg.SyncGroupRequest, p *kmsg.SyncGroupResponse) 
 		})
 		return nil
 	})
+	q.GroupAssignment = nil
+	r.keepOnly(0)
 	r.later = func() {
 		if err == nil {
 			if err = r.awaitGroup(q.Group, done); err == nil {
