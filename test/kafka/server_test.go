@@ -6,9 +6,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
+	"io"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +23,11 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // patience limits every wait for something that must happen. Only a failing test waits this long.
@@ -230,4 +239,208 @@ func waitUntil(t testing.TB, what string, done func() bool) {
 			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
+}
+
+// get returns the status and body of a request on the owner's socket. The status is 0 if there is no response.
+func (s *server) get(t testing.TB, path string) (status int, body string) {
+	t.Helper()
+	client := http.Client{Timeout: patience, Transport: &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(s.dir, "aof.sock"))
+		},
+	}}
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost"+path, http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return response.StatusCode, string(text)
+}
+
+// metric returns the value of a series, given with its labels. It is 0 if the series does not exist.
+func (s *server) metric(t testing.TB, series string) (value float64) {
+	t.Helper()
+	status, body := s.get(t, "/metrics")
+	if status != http.StatusOK {
+		t.Fatalf("GET /metrics returned %d and %s", status, body)
+	}
+	if _, rest, found := strings.Cut(body, "\n"+series+" "); found {
+		if _, err := fmt.Sscan(rest, &value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return value
+}
+
+// eagerClient returns a franz-go client of the server that retries without long pauses.
+func eagerClient(t testing.TB, s *server, opts ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	const pause = 100 * time.Millisecond
+	client, err := kgo.NewClient(append([]kgo.Opt{
+		kgo.SeedBrokers(s.kafka), kgo.MetadataMinAge(pause), kgo.RetryBackoffFn(func(int) time.Duration { return pause }),
+	}, opts...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return client
+}
+
+// pollExactly returns the next n records of a consumer.
+func pollExactly(t testing.TB, client *kgo.Client, n int) (records []*kgo.Record) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	for len(records) < n {
+		fetches := client.PollRecords(ctx, n-len(records))
+		if err := fetches.Err(); err != nil {
+			t.Fatalf("after %d of %d records: %v", len(records), n, err)
+		}
+		records = append(records, fetches.Records()...)
+	}
+	return records
+}
+
+// rawConn is a connection without a client library, which would retry errors and refuse to send bad input.
+type rawConn struct{ net.Conn }
+
+func dialRaw(t testing.TB, address string) rawConn {
+	t.Helper()
+	c, err := new(net.Dialer).DialContext(t.Context(), "tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() }) // it may be closed already
+	if err := c.SetDeadline(time.Now().Add(patience)); err != nil {
+		t.Fatal(err)
+	}
+	return rawConn{c}
+}
+
+func (c rawConn) send(t testing.TB, requests ...kmsg.Request) {
+	t.Helper()
+	var frames []byte
+	for _, q := range requests {
+		frames = append(frames, encodeRequest(q)...)
+	}
+	if err := c.SetDeadline(time.Now().Add(patience)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Write(frames); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// receive reads the response to a request like q.
+func (c rawConn) receive(t testing.TB, q kmsg.Request) kmsg.Response {
+	t.Helper()
+	response := q.ResponseKind()
+	frame, err := readFrame(c)
+	if err == nil {
+		err = readAfterHeader(response, &kbin.Reader{Src: frame[8:]})
+	}
+	if err != nil {
+		t.Fatalf("reading the response to %s: %v", kmsg.NameForKey(q.Key()), err)
+	}
+	return response
+}
+
+func (c rawConn) ask(t testing.TB, q kmsg.Request) kmsg.Response {
+	t.Helper()
+	c.send(t, q)
+	return c.receive(t, q)
+}
+
+func (c rawConn) createTopic(t testing.TB, name string, partitions int32, set ...kmsg.CreateTopicsRequestTopicConfig) {
+	t.Helper()
+	p := c.ask(t, &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{
+		{Topic: name, NumPartitions: partitions, ReplicationFactor: 1, Configs: set},
+	}}).(*kmsg.CreateTopicsResponse)
+	if err := kerr.ErrorForCode(p.Topics[0].ErrorCode); err != nil {
+		t.Fatalf("creating %s: %v", name, err)
+	}
+}
+
+// produce sends a batch to partition 0, and returns the error in the response.
+func (c rawConn) produce(t testing.TB, topic string, batch []byte) error {
+	t.Helper()
+	return kerr.ErrorForCode(c.ask(t, rawProduce(topic, batch)).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
+}
+
+func rawProduce(topic string, batch []byte) *kmsg.ProduceRequest {
+	return &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}},
+	}}
+}
+
+func rawFetch(topic string, offset int64, wait time.Duration) *kmsg.FetchRequest {
+	return &kmsg.FetchRequest{
+		Version: 6, ReplicaID: -1, MaxWaitMillis: int32(wait.Milliseconds()), MinBytes: 1, MaxBytes: 50 << 20,
+		Topics: []kmsg.FetchRequestTopic{
+			{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: offset, PartitionMaxBytes: 50 << 20}}},
+		},
+	}
+}
+
+// rawRecord encodes a record that has only a value.
+func rawRecord(value string) []byte {
+	body := (&kmsg.Record{Value: []byte(value)}).AppendTo(nil)[1:] // without the length of 0
+	return kbin.AppendVarintBytes(nil, body)
+}
+
+func rawBatchOf(value string) []byte { return rawBatch(kgo.CodecNone, 1, rawRecord(value)) }
+
+// rawBatch puts a header with a correct length and checksum before the encoded records.
+func rawBatch(codec kgo.CompressionCodecType, count int32, records []byte) []byte {
+	const lengthAt, crcAt = 8, 17
+	b := (&kmsg.RecordBatch{
+		Magic: 2, Attributes: int16(codec), LastOffsetDelta: count - 1, ProducerID: -1, NumRecords: count, Records: records,
+	}).AppendTo(nil)
+	binary.BigEndian.PutUint32(b[lengthAt:], uint32(len(b)-lengthAt-4))
+	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[crcAt+4:], crc32.MakeTable(crc32.Castagnoli)))
+	return b
+}
+
+// rawFrame encodes a request of a version without tagged fields.
+func rawFrame(key kmsg.Key, version int16, body ...[]byte) []byte {
+	header := kbin.AppendString(kbin.AppendInt32(kbin.AppendInt16(kbin.AppendInt16(nil, key.Int16()), version), 1), "raw")
+	return kbin.AppendBytes(nil, append(header, slices.Concat(body...)...))
+}
+
+func encodeRequest(q kmsg.Request) []byte {
+	return rawFrame(kmsg.Key(q.Key()), q.GetVersion(), q.AppendTo(nil))
+}
+
+// readFrame reads a request or a response, including its length.
+func readFrame(r io.Reader) ([]byte, error) {
+	frame := make([]byte, 4)
+	if _, err := io.ReadFull(r, frame); err != nil {
+		return nil, err
+	}
+	frame = append(frame, make([]byte, binary.BigEndian.Uint32(frame))...)
+	_, err := io.ReadFull(r, frame[4:])
+	return frame, err
+}
+
+// kafkaMessage is a request or a response.
+type kafkaMessage interface {
+	IsFlexible() bool
+	ReadFrom(body []byte) error
+}
+
+// readAfterHeader skips the tagged fields of a header, and decodes the body.
+func readAfterHeader(m kafkaMessage, rest *kbin.Reader) error {
+	if m.IsFlexible() {
+		kmsg.SkipTags(rest)
+	}
+	return m.ReadFrom(rest.Src)
 }
