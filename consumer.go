@@ -273,12 +273,10 @@ func (s *Store) Consumers(ctx context.Context) ([]ConsumerInfo, error) {
 		}
 		return newConsumers(in.readState, in.opts, nil).describe(ctx, in.reader)
 	})
-	for i := range all {
-		if group, is := strings.CutPrefix(all[i].Name, KafkaGroupPrefix); is {
-			all[i].Active = s.isActiveGroup(group)
-		}
+	if err != nil {
+		return nil, err
 	}
-	return all, err
+	return kafkaEngine{s}.markActive(all), nil
 }
 
 // Consumers is like [Store.Consumers] for the view. It does not know which consumers are active.

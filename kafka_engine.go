@@ -62,7 +62,7 @@ type kafkaEngine struct{ store *Store }
 // settle waits until an accepted change has reached a level.
 type settle = func(context.Context, Ack) error
 
-func (e kafkaEngine) SetActive(is func(group string) bool) { e.store.activeGroup.Store(&is) }
+func (e kafkaEngine) SetActive(list func() []string) { e.store.activeGroups.Store(&list) }
 
 func (e kafkaEngine) Stream(id uint32) *Stream {
 	if st := e.store.instance().handleOf(id); st != nil && !catalog.IsState(st.name) {

@@ -17,11 +17,32 @@ import (
 // has no members, it can be deleted, and reset to the beginning, the end or a time.
 const KafkaGroupPrefix = "kafka:"
 
-// isActiveGroup reports whether a group has members.
-func (s *Store) isActiveGroup(group string) bool {
-	is := s.activeGroup.Load()
-	return is != nil && (*is)(group)
+// active returns the groups that have members.
+func (e kafkaEngine) active() []string {
+	if list := e.store.activeGroups.Load(); list != nil {
+		return (*list)()
+	}
+	return nil
 }
+
+// markActive marks the groups that have members among sorted descriptions, and adds those that have no offset yet.
+func (e kafkaEngine) markActive(all []ConsumerInfo) []ConsumerInfo {
+	for _, group := range e.active() {
+		info := newGroupInfo(group, &e.store.opts)
+		i, found := slices.BinarySearchFunc(all, info, byConsumerName)
+		if !found {
+			all = slices.Insert(all, i, info)
+		}
+		all[i].Active = true
+	}
+	return all
+}
+
+func newGroupInfo(group string, o *Options) ConsumerInfo {
+	return ConsumerInfo{Name: KafkaGroupPrefix + group, Names: []string{}, InBucket: o.Lease > 0, AcceptGaps: true}
+}
+
+func byConsumerName(a, b ConsumerInfo) int { return strings.Compare(a.Name, b.Name) }
 
 // describe adds the groups to the descriptions of the other consumers, and sorts them all by name.
 func (k *kafkaTable) describe(ctx context.Context, all []ConsumerInfo, o *Options) ([]ConsumerInfo, error) {
@@ -36,18 +57,18 @@ func (k *kafkaTable) describe(ctx context.Context, all []ConsumerInfo, o *Option
 		return nil, err
 	}
 	for name, offsets := range groups {
-		info := ConsumerInfo{Name: KafkaGroupPrefix + name, InBucket: o.Lease > 0, AcceptGaps: true}
+		info := newGroupInfo(name, o)
 		for _, at := range offsets {
 			if err := k.addLag(ctx, &info, at); err != nil {
 				return nil, fmt.Errorf("find the lag of consumer %q: %w", info.Name, err)
 			}
 		}
-		if slices.Sort(info.Names); info.Names != nil { // otherwise all its topics have been deleted
+		if slices.Sort(info.Names); len(info.Names) > 0 { // otherwise all its topics have been deleted
 			info.Names = slices.Compact(info.Names)
 			all = append(all, info)
 		}
 	}
-	slices.SortFunc(all, func(a, b ConsumerInfo) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, byConsumerName)
 	return all, nil
 }
 
@@ -107,21 +128,43 @@ func (k *kafkaTable) timeOf(ctx context.Context, s *catalog.StreamState, id reco
 	return at, nil
 }
 
-// moveGroup sets all offsets of a group that has no members, or removes them if to is nil.
+// partitionsOf returns the streams of all topics in which a group has an offset. Some may be listed twice.
+func (e kafkaEngine) partitionsOf(ctx context.Context, group string) (ids []uint32, err error) {
+	var offsets []table.Offset
+	if err := e.View(ctx, func(t *table.Table) { offsets = t.Offsets(group) }); err != nil {
+		return nil, err
+	}
+	seen := map[string]bool{}
+	for _, at := range offsets {
+		st := e.Stream(at.Stream)
+		if ids = append(ids, at.Stream); st == nil {
+			continue
+		}
+		if name, _, _ := strings.Cut(st.name, "#"); !seen[name] {
+			t, err := e.Topic(ctx, name)
+			if err != nil && !errors.Is(err, ErrNotFound) {
+				return nil, err
+			}
+			seen[name], ids = true, append(ids, t.Streams...)
+		}
+	}
+	return ids, nil
+}
+
+// moveGroup sets the offsets of a group in all partitions of its topics, or removes them if to is nil.
 func (e kafkaEngine) moveGroup(ctx context.Context, group string, to *Start) error {
 	if to != nil && to.After != (Position{}) {
 		return invalidf("a Kafka group has no Position; reset it to the beginning, the end or a time")
 	}
-	var offsets []table.Offset
-	if err := e.View(ctx, func(t *table.Table) { offsets = t.Offsets(group) }); err != nil {
+	ids, err := e.partitionsOf(ctx, group)
+	if err != nil {
 		return err
 	}
-	if len(offsets) == 0 {
-		return errNoConsumer(KafkaGroupPrefix + group)
-	}
-	for i, at := range offsets {
-		offsets[i] = table.Offset{Stream: at.Stream, Offset: table.NoOffset, MovedMs: e.store.opts.Now().UnixMilli()}
-		st := e.Stream(at.Stream)
+	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	offsets := make([]table.Offset, len(ids))
+	for i, id := range ids {
+		offsets[i] = table.Offset{Stream: id, Offset: table.NoOffset, MovedMs: e.store.opts.Now().UnixMilli()}
+		st := e.Stream(id)
 		if to == nil || st == nil {
 			continue
 		}
@@ -137,8 +180,10 @@ func (e kafkaEngine) moveGroup(ctx context.Context, group string, to *Start) err
 		}
 	}
 	settle, err := e.Change(ctx, func(t *table.Table) ([]byte, error) {
-		if e.store.isActiveGroup(group) {
+		if slices.Contains(e.active(), group) {
 			return nil, invalidf("the Kafka group %q has members; stop its consumers first", group)
+		} else if len(offsets) == 0 {
+			return nil, errNoConsumer(KafkaGroupPrefix + group)
 		}
 		return t.Commit(group, offsets)
 	})

@@ -32,7 +32,7 @@ type Store struct {
 	events   *eventFeed
 	follower *follower // nil unless the store is from OpenOrFollow; it stays after a promotion
 
-	activeGroup atomic.Pointer[func(group string) bool] // set by a Kafka listener
+	activeGroups atomic.Pointer[func() []string] // set by a Kafka listener
 
 	stop  func() error // ends the goroutines and closes the files, but keeps the lock
 	close func() error // calls stop and releases the lock, once

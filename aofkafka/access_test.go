@@ -126,3 +126,22 @@ func TestARevokedTokenEndsItsConnections(t *testing.T) {
 		c.closed()
 	})
 }
+
+func TestTheLogNamesEachCauseOfASilentClient(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		b := serveDisk(t, aoftest.NewDisk(t), nil)
+		b.private.Store(true)
+		for _, request := range [][]byte{[]byte("GET / HTTP/1.1\r\n"), encode(metadata(false), 9, 1)} {
+			c := b.dial()
+			c.write(request)
+			c.closed()
+		}
+		c := b.login("may list append")
+		for range 3 {
+			c.expect(metadata(true, "orders"), kerr.UnknownTopicOrPartition)
+		}
+		b.logged("may be using HTTP")
+		b.logged("has not authenticated")
+		b.logged("repeatedly refused", "create")
+	})
+}

@@ -47,7 +47,7 @@ func init() {
 		handle(0, 4, asCoordinator, heartbeat),
 		handle(0, 4, asCoordinator, leaveGroup),
 		handle(2, 8, asCoordinator, offsetCommit),
-		handle(1, 7, asCoordinator, offsetFetch),
+		handle(1, 7, asOffsetStore, offsetFetch),
 		handle(0, 0, asCoordinator, offsetDelete),
 		handle(0, 4, asCoordinator, listGroups),
 		handle(0, 5, asCoordinator, describeGroups),

@@ -37,6 +37,8 @@ type client struct {
 	frames  chan []byte // closed when the connection is
 	sent    int32
 	waiting []pending
+
+	asksForID bool // otherwise a new member joins with version 3 at most, which takes one request
 }
 
 type pending struct {
@@ -86,6 +88,9 @@ func (c *client) send(requests ...kmsg.Request) {
 	for _, q := range requests {
 		c.sent++
 		versions := advertised[kmsg.Key(q.Key())]
+		if j, is := q.(*kmsg.JoinGroupRequest); is && j.MemberID == "" && j.InstanceID == nil && !c.asksForID {
+			versions[1] = 3
+		}
 		c.write(encode(q, min(max(c.version, versions[0]), versions[1]), c.sent))
 		if p, is := q.(*kmsg.ProduceRequest); !is || p.Acks != 0 {
 			c.waiting = append(c.waiting, pending{c.sent, q.ResponseKind()})

@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -95,7 +96,8 @@ var errHangUp = errors.New("the connection is not needed any more")
 func (c *conn) report(err error) {
 	usual := []error{nil, errHangUp, io.EOF, io.ErrClosedPipe, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE}
 	if !slices.ContainsFunc(usual, func(e error) bool { return errors.Is(err, e) }) {
-		c.s.host.Warn("kafka connection", "a Kafka connection was closed",
+		words := strings.Fields(err.Error()) // the first two tell causes apart, so that one does not suppress another
+		c.s.host.Warn(fmt.Sprint("kafka", words[:min(len(words), 2)]), "a Kafka connection was closed",
 			slog.String("from", c.net.RemoteAddr().String()), slog.String("error", err.Error()))
 	}
 }

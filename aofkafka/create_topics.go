@@ -54,7 +54,7 @@ func createTopic(r *request, in *kmsg.CreateTopicsRequestTopic, dry bool, out *k
 		return nil
 	}
 	out.TopicID = r.topicID(t)
-	for _, c := range describeSettings(r, t, nil) {
+	for _, c := range describeSettings(r.effective(&t.Topic), t.Settings, nil) {
 		out.Configs = append(out.Configs, kmsg.CreateTopicsResponseTopicConfig{
 			Name: c.Name, Value: c.Value, Source: int8(c.Source),
 		})

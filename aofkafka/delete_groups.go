@@ -15,7 +15,7 @@ func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest, p *kmsg.DeleteGroupsR
 		if err == nil {
 			err = r.audit("group", name, "", func() error {
 				switch err := r.s.store.DeleteConsumer(r.ctx, aof.KafkaGroupPrefix+name); {
-				case errors.Is(err, aof.ErrInvalid), errors.Is(err, aof.ErrNotFound) && r.s.groups.isActive(name):
+				case errors.Is(err, aof.ErrInvalid):
 					return kerr.NonEmptyGroup
 				case errors.Is(err, aof.ErrNotFound):
 					return kerr.GroupIDNotFound

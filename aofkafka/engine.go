@@ -35,6 +35,6 @@ type engine interface {
 	// Reader opens a reader that counts its memory in the account of ctx.
 	Reader(ctx context.Context, st *aof.Stream, o aof.ReaderOptions) (*aof.Reader, error)
 
-	// SetActive tells the store how to find out whether a group has members. is may be called with the table's lock.
-	SetActive(is func(group string) bool)
+	// SetActive tells the store how to list the groups that have members. list may be called with the table's lock.
+	SetActive(list func() []string)
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/kafka/batch"
@@ -23,6 +24,7 @@ type role struct {
 var (
 	asLeader      = role{kerr.NotLeaderForPartition, kerr.KafkaStorageError}
 	asCoordinator = role{kerr.NotCoordinator, kerr.CoordinatorNotAvailable}
+	asOffsetStore = role{kerr.NotCoordinator, kerr.CoordinatorLoadInProgress} // older Java clients retry no other code
 	asController  = role{kerr.NotController, kerr.KafkaStorageError}
 	asDirectory   = role{kerr.LeaderNotAvailable, kerr.LeaderNotAvailable}
 )
@@ -59,6 +61,8 @@ func (r *request) classify(err error) (code *kerr.Error, trouble bool) {
 	case moved:
 		return r.api.role.elsewhere, false
 	case errors.Is(err, aof.ErrCorrupt), errors.Is(err, aof.ErrUnavailable): // whatever else they wrap
+		return r.api.role.failed, true
+	case errors.Is(err, aof.ErrTooLarge) && r.api.key == kmsg.Fetch: // for the memory budget, which is no client's fault
 		return r.api.role.failed, true
 	}
 	for _, c := range causes {

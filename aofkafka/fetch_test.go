@@ -289,7 +289,7 @@ func TestUnreadableStateIsAnErrorAndNoReset(t *testing.T) {
 			}
 		}
 		c = serveDisk(t, disk, nil).dial()
-		c.expect(offsetFetch(), kerr.CoordinatorNotAvailable)
+		c.expect(offsetFetch(), kerr.CoordinatorLoadInProgress)
 		c.expect(fetch(0, 0, 0), kerr.KafkaStorageError)
 		c.expect(metadata(true, "orders"), kerr.LeaderNotAvailable)
 	})

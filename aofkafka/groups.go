@@ -26,6 +26,31 @@ type groups struct {
 	mu     sync.Mutex // may be taken with the table's lock
 	byName map[string]*group.Group
 	added  int // bytes since they were last counted, and those that were found then
+
+	// issued has the ids that new members have been given and have not joined with. They hold up no rebalance, and so
+	// need not expire.
+	issued map[issuedID]bool
+}
+
+type issuedID struct{ group, member string }
+
+// issue notes an id for redeem. If too many are unused, it drops one, whose member then asks for another. Both are
+// called within with.
+func (gs *groups) issue(id issuedID) {
+	const most = 10_000
+	for other := range gs.issued {
+		if len(gs.issued) < most {
+			break
+		}
+		delete(gs.issued, other)
+	}
+	gs.issued[id] = true
+}
+
+// redeem reports whether an id was issued, once.
+func (gs *groups) redeem(id issuedID) bool {
+	defer delete(gs.issued, id)
+	return gs.issued[id]
 }
 
 // with calls do with a group, which may be empty.
@@ -39,8 +64,6 @@ func (gs *groups) with(name string, do func(g *group.Group, now time.Time)) {
 	g.Tick(now)
 	if do(g, now); g.State == group.Empty {
 		delete(gs.byName, name)
-	} else if gs.byName == nil {
-		gs.byName = map[string]*group.Group{name: g}
 	} else {
 		gs.byName[name] = g
 	}
@@ -49,6 +72,12 @@ func (gs *groups) with(name string, do func(g *group.Group, now time.Time)) {
 func (gs *groups) isActive(name string) (active bool) {
 	gs.with(name, func(g *group.Group, _ time.Time) { active = g.State != group.Empty })
 	return active
+}
+
+// active returns the names of the groups that have members.
+func (gs *groups) active() (names []string) {
+	gs.each(func(name string, _ *group.Group) { names = append(names, name) })
+	return names
 }
 
 // each calls do for each group that has members.
@@ -85,10 +114,11 @@ func (gs *groups) admit(g *group.Group, bytes int, fresh bool) error {
 	return nil
 }
 
+// clear removes all members. It must be called before the first use.
 func (gs *groups) clear() {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
-	gs.byName = nil
+	gs.byName, gs.issued = map[string]*group.Group{}, map[issuedID]bool{}
 }
 
 // checkGroup returns why the caller cannot use a group here, or nil.

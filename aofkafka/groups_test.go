@@ -189,3 +189,44 @@ func TestAGroupIsAConsumer(t *testing.T) {
 		c.committed(-1, -1)
 	})
 }
+
+func TestANewMemberCanLeaveDuringItsFirstRebalance(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		b, one := start(t, nil)
+		first, two := one.join(), b.dial()
+		two.asksForID = true
+		for version := range int16(4) {
+			two.version = 4 + version
+			second := joined(two.expect(member{}.join(), kerr.MemberIDRequired))
+			one.expect(first.heartbeat(), nil) // an id alone causes no rebalance
+			if version%2 == 0 {
+				two.expect(second.leave(), nil)
+				two.expect(second.join(), kerr.UnknownMemberID)
+				continue
+			}
+			two.send(second.join())
+			two.waits(time.Second)
+			two.send(second.leave())
+			two.receive(kerr.UnknownMemberID)
+			two.receive(nil)
+			first = joined(one.expect(first.join(), nil))
+			one.expect(first.sync(first), nil)
+		}
+	})
+}
+
+func TestAGroupIsListedAndResetWithoutOffsets(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		b, c := start(t, nil)
+		const name = aof.KafkaGroupPrefix + "billing"
+		c.expect(produce(-1, plain("a"), plain("b", "c")), nil)
+		m := c.join()
+		if all := consumers(t, b.store.Consumers); len(all) != 1 || all[0].Name != name || !all[0].Active {
+			t.Errorf("before the first commit, the consumers are %+v", all)
+		}
+		c.expect(m.commit(0), nil)
+		c.expect(m.leave(), nil)
+		kit.Expect(t, "reset", b.store.ResetConsumer(t.Context(), name, aof.Start{End: true}), nil)
+		c.committed(1, 2)
+	})
+}

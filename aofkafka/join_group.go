@@ -25,10 +25,11 @@ const (
 // consumerType is the protocol type of consumers. Other types, such as that of Kafka Connect, are passed on unread.
 const consumerType = "consumer"
 
-// joinGroup gives a new member its id with its first result, without the extra round of MEMBER_ID_REQUIRED. That round
-// exists to avoid members which never learn their id; here such a member leaves when its connection ends.
+// joinGroup first gives a new member only its id, where the version allows that, so that it can leave during its first
+// rebalance. A new member also leaves if its connection ends before that is complete.
 func joinGroup(r *request, q *kmsg.JoinGroupRequest, p *kmsg.JoinGroupResponse) {
 	m, fresh := memberOf(r, q), q.MemberID == ""
+	p.MemberID, p.Protocol = q.MemberID, new("")
 	var joined group.Joined
 	var result error
 	done := make(chan struct{})
@@ -37,13 +38,21 @@ func joinGroup(r *request, q *kmsg.JoinGroupRequest, p *kmsg.JoinGroupResponse) 
 			return kerr.InvalidSessionTimeout
 		} else if len(m.Protocols) > maxProtocols {
 			return kerr.InconsistentGroupProtocol
-		} else if err := r.s.groups.admit(g, m.Bytes()+len(q.ProtocolType), fresh); err != nil {
+		}
+		if id := (issuedID{q.Group, m.ID}); fresh && m.Instance == "" && q.Version >= 4 {
+			r.s.groups.issue(id)
+			p.MemberID = m.ID
+			return kerr.MemberIDRequired
+		} else if r.s.groups.redeem(id) {
+			fresh = true
+		}
+		if err := r.s.groups.admit(g, m.Bytes()+len(q.ProtocolType), fresh); err != nil {
 			return r.noteFailure(err)
 		}
 		g.Join(now, q.ProtocolType, m, fresh, func(j group.Joined, err error) { joined, result = j, err; close(done) })
 		return nil
 	})
-	p.MemberID, p.Protocol, q.Protocols = q.MemberID, new(""), nil
+	q.Protocols = nil
 	r.keepOnly(len(m.Protocols))
 	r.later = func() {
 		if err == nil {

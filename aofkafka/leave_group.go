@@ -11,6 +11,9 @@ import (
 func leaveGroup(r *request, q *kmsg.LeaveGroupRequest, p *kmsg.LeaveGroupResponse) {
 	leave := func(who group.Identity) int16 {
 		return r.code(r.onGroup(q.Group, func(g *group.Group, now time.Time) error {
+			if r.s.groups.redeem(issuedID{q.Group, who.ID}) {
+				return nil
+			}
 			return g.Leave(now, who.ID, who.Instance)
 		}))
 	}

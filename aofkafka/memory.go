@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
+	"github.com/aof2/aof"
 	"github.com/aof2/aof/internal/access"
 )
 
@@ -28,7 +27,7 @@ func overLimit(busy bool, _ int64, why string) error {
 	if busy {
 		return fmt.Errorf("%w: %s", errBusy, why)
 	}
-	return refusef(kerr.MessageTooLarge, "%s", why)
+	return fmt.Errorf("%w: %s", aof.ErrTooLarge, why)
 }
 
 // account is the memory of a request for one purpose. It is a memory.Account for one goroutine at a time.

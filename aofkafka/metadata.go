@@ -66,7 +66,11 @@ func isHidden(err error) bool {
 func findOrCreate(r *request, name string, create bool) *topic {
 	t := r.find(name, aofhttp.List)
 	switch {
-	case !errors.Is(t.err, aof.ErrNotFound) || !create || !r.may(aofhttp.Create, name):
+	case !errors.Is(t.err, aof.ErrNotFound) || !create:
+	case !r.may(aofhttp.Create, name):
+		if r.may(aofhttp.Append, name) { // a producer waits for the topic without a message
+			r.s.host.Admitted(r.login.attempt(r.caller.Name, name), r.need(aofhttp.Create, name))
+		}
 	case r.notLeader != nil: // without the connection, the client asks the leader next
 		t.err, r.hangUp = r.notLeader, true
 	default:

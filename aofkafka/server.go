@@ -94,7 +94,8 @@ func New(store *aof.Store, o Options) (s *Server, err error) {
 	s.host, s.admin = o.HTTP.Host(), make(chan struct{}, 1)
 	s.dead, s.kill = context.WithCancel(context.Background())
 	s.ending, s.end = context.WithCancel(s.dead)
-	s.engine.SetActive(s.groups.isActive)
+	s.groups.clear()
+	s.engine.SetActive(s.groups.active)
 	if s.term.Store(&s.dead); opts.Lease > 0 {
 		s.ack = aof.AckBucket
 		changed, endTerm := s.beginTerm()

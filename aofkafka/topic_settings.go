@@ -29,10 +29,12 @@ const (
 )
 
 // harmless are the settings that are stored and reported, and have no effect.
-var harmless = strings.Fields(`compression.type delete.retention.ms file.delete.delay.ms flush.messages flush.ms
-	index.interval.bytes max.compaction.lag.ms message.downconversion.enable message.format.version
-	min.cleanable.dirty.ratio min.compaction.lag.ms min.insync.replicas preallocate segment.bytes segment.index.bytes
-	segment.jitter.ms segment.ms unclean.leader.election.enable`)
+var harmless = strings.Fields(`compression.gzip.level compression.lz4.level compression.type compression.zstd.level
+	delete.retention.ms file.delete.delay.ms flush.messages flush.ms index.interval.bytes local.retention.bytes
+	local.retention.ms max.compaction.lag.ms message.downconversion.enable message.format.version
+	message.timestamp.after.max.ms message.timestamp.before.max.ms message.timestamp.difference.max.ms
+	min.cleanable.dirty.ratio min.compaction.lag.ms min.insync.replicas preallocate remote.storage.enable segment.bytes
+	segment.index.bytes segment.jitter.ms segment.ms unclean.leader.election.enable`)
 
 var policies = regexp.MustCompile(`^ *(compact|delete) *(, *(compact|delete) *)?$`)
 
