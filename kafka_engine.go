@@ -20,7 +20,7 @@ func init() { table.Engine = func(store any) any { return kafkaEngine{store.(*St
 type kafkaTable struct {
 	*stateTable
 	contents *table.Table // guarded by the table's lock
-	swept    time.Time    // only the stateKeeper uses it
+	swept    time.Time    // likewise
 
 	mu    sync.Mutex
 	times map[recordID]time.Time // see timeOf
@@ -31,7 +31,7 @@ func (l *readState) kafkaTable(o *Options) *kafkaTable {
 	l.kafkaOnce.Do(func() {
 		k := &kafkaTable{times: map[recordID]time.Time{}}
 		k.stateTable = newStateTable(l, o.Now, catalog.KafkaStream, stateContents{
-			reset: func() { k.contents = table.New() }, check: table.Check,
+			reset: func() { k.contents, k.swept = table.New(), time.Time{} }, check: table.Check,
 			apply: func(r stateRecord, _ uint64) { k.contents.Apply(r.data) },
 			size:  func() int { return k.contents.Size() }, parts: func() []func() [][]byte { return k.contents.Parts() },
 		})
@@ -40,19 +40,15 @@ func (l *readState) kafkaTable(o *Options) *kafkaTable {
 	return l.kafka
 }
 
-// sweep removes expired state, at most once in tidyEvery. It reports whether any state is left.
-func (k *kafkaTable) sweep() (left bool) {
-	_ = k.locked(func() error {
-		if time.Since(k.swept) >= tidyEvery {
-			var streams *catalog.Catalog // a copy, so that commits do not wait for the sweep
-			k.from.ledger.Read(func(c *catalog.Catalog) { streams = c.Clone() })
-			k.swept = time.Now()
-			k.contents.Sweep(k.now(), func(id uint32) bool { return !streams.Gone(id) })
-		}
-		left = k.contents.Size() > 0
-		return nil
-	})
-	return left
+// sweep removes expired state, at most once in tidyEvery. The caller holds the table's lock. Requests call it too,
+// because the stateKeeper runs neither on a follower nor before the first append, which a full table could refuse.
+func (k *kafkaTable) sweep() {
+	if time.Since(k.swept) >= tidyEvery {
+		var streams *catalog.Catalog // a copy, so that commits do not wait for the sweep
+		k.from.ledger.Read(func(c *catalog.Catalog) { streams = c.Clone() })
+		k.swept = time.Now()
+		k.contents.Sweep(k.now(), func(id uint32) bool { return !streams.Gone(id) })
+	}
 }
 
 // kafkaEngine has the calls that package aofkafka needs beyond the public API. They are documented there, in the
@@ -78,7 +74,7 @@ func (kafkaEngine) Reader(ctx context.Context, st *Stream, o ReaderOptions) (*Re
 func (e kafkaEngine) View(ctx context.Context, view func(*table.Table)) error {
 	_, err := onInstance(ctx, e.store, func(in *instance) (any, error) {
 		k := in.kafkaTable(in.opts)
-		return nil, k.With(ctx, func() error { view(k.contents); return nil })
+		return nil, k.With(ctx, func() error { k.sweep(); view(k.contents); return nil })
 	})
 	return err
 }

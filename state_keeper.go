@@ -3,6 +3,7 @@ package aof
 import (
 	"context"
 	"math"
+	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -99,7 +100,7 @@ func (k *stateKeeper) tidy() (expires bool) {
 		k.compact(s.consumers.table)
 	}
 	if t := s.kafkaTable(s.opts); k.loaded(t.stateTable) {
-		expires = t.sweep() || expires
+		_ = t.locked(func() error { t.sweep(); expires = expires || t.size() > 0; return nil })
 		k.compact(t.stateTable)
 	}
 	return expires
@@ -159,15 +160,21 @@ func (s *writer) safeToTrimAfter(ordinal uint32) uint64 {
 // slack returns the slack for a snapshot of a table. A single record keeps a whole pack, and without packs a whole
 // journal file. The table is written again at once if its records keep much more space than a snapshot takes, because
 // they could otherwise fill a small store, which could then not write the snapshot. sealed is the last sealed file.
+//
+// A table is also written again once some of its records are only in the bucket, because a restart during an outage
+// could not read it. It must fit into a journal file for that, or each snapshot could cause the next eviction.
 func (k *stateKeeper) slack(t *stateTable) (slack int, sealed uint64) {
 	const recordBytes, packBytes, fewPacks = 400, 8 << 10, 4 // generous estimates
-	s, kept, size := k.store, int64(0), 0
+	s, kept, size, evicted := k.store, int64(0), 0, false
 	s.ledger.Read(func(c *catalog.Catalog) {
 		st, _ := c.ByName(t.name)
 		switch sealed = c.LastFile(); {
 		case !s.opts.HotOnly:
 			dead := sort.Search(len(st.Segments), func(i int) bool { return st.Segments[i].Last >= st.First })
 			kept = int64(len(st.Segments)-dead-fewPacks) * packBytes
+			evicted = slices.ContainsFunc(st.Segments[dead:], func(g catalog.PackRun) bool {
+				return c.Location(g.Pack).Evicted
+			})
 		case st.SealedNext > st.First:
 			kept = int64(sealed-min(sealed, t.freeUpTo)) * s.opts.HotFileSize
 		default:
@@ -175,7 +182,7 @@ func (k *stateKeeper) slack(t *stateTable) (slack int, sealed uint64) {
 		}
 	})
 	_ = t.locked(func() error { size = t.size(); return nil })
-	if kept > 2*int64(size)*recordBytes {
+	if twice := 2 * int64(size) * recordBytes; kept > twice || evicted && twice <= s.opts.HotFileSize {
 		return -1, sealed
 	}
 	return stateSlack, sealed

@@ -231,6 +231,9 @@ func (a *app) forget(ctx context.Context, s *aof.Store, name string, o aof.Forge
 	case err != nil:
 		return notForgotten(a.dir, name, s.Recovery(), err)
 	}
+	if o.Before == 0 {
+		a.notePartitions(ctx, s, report.Stream)
+	}
 	return a.report(report, report.text)
 }
 

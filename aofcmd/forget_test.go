@@ -139,3 +139,17 @@ func TestForgetInABackup(t *testing.T) {
 		t.Errorf("the original: %s", got)
 	}
 }
+
+func TestRemovingATopicNamesItsOtherPartitions(t *testing.T) {
+	t.Parallel()
+	c := newCLI(t)
+	for _, name := range []string{"a", "a#1", "b", "b#1", "c", "c#1", "d", "d#1"} {
+		c.okPipe("x\n", "append", name)
+	}
+	c.wantText(c.run("rm", "a").stderr, "a#1", "remains. If")
+	c.wantText(c.run("forget", "b").stderr, "b#1", "remains. If")
+	r := c.run("forget", "c", "d", "d#1")
+	if c.wantText(r.stderr, "c#1", "remains. If"); strings.Contains(r.stderr, "d#1") {
+		t.Errorf("d#1 was erased too: %s", r.stderr)
+	}
+}

@@ -311,6 +311,10 @@ func (r mendReport) text(w io.Writer) {
 		fmt.Fprintf(w, "%s: still damaged\n", f)
 	}
 	lackedText(w, r.Lacks)
+	if slices.ContainsFunc(r.Lacks, func(m lackedRecords) bool { return aof.IsReservedStream(m.Stream) }) {
+		fmt.Fprintln(w, "some of these records are the store's own state. Without them, consumers may restart or repeat "+
+			"records, retries may be stored twice, and Kafka topics may lose their settings and extra partitions")
+	}
 	if len(r.Lacks)+len(r.Damaged) == 0 {
 		fmt.Fprintln(w, "no record is known to be missing")
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/catalog"
 	"github.com/aof2/aof/internal/settings"
 )
 
@@ -442,4 +443,15 @@ func TestMendListsADamagedPackWhoseObjectIsGoneBesideAServer(t *testing.T) {
 	c.must(os.Remove(c.harmPack(filepath.Join(bucket, "packs"))))
 	c.serve("--listen", "none")
 	c.wantFailure(c.run("mend"), exitDamage, "200 records are missing")
+}
+
+func TestRepairExplainsTheLossOfState(t *testing.T) {
+	t.Parallel()
+	for stream, explained := range map[string]bool{"orders": false, catalog.KafkaStream: true} {
+		var out strings.Builder
+		mendReport{Lacks: []lackedRecords{{Stream: stream, First: 1, Last: 1}}}.text(&out)
+		if strings.Contains(out.String(), "the store's own state") != explained {
+			t.Errorf("for %q, repair prints %s", stream, &out)
+		}
+	}
 }

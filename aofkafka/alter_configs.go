@@ -73,12 +73,14 @@ func (a *alteration) apply(r *request) error {
 		if err != nil || a.dryRun {
 			return err
 		}
+		record := func(*table.Table) ([]byte, error) { return configured.Record(), nil }
 		_, age := all[retentionMs]
-		if _, bytes := all[retentionBytes]; age || bytes || keepsAll(&configured) != keepsAll(&t.Topic) {
-			if err := r.eachStream(t.Streams, func(st *aof.Stream) error { return st.SetRetention(r.ctx, limits) }); err != nil {
-				return err
-			}
+		if _, bytes := all[retentionBytes]; !age && !bytes && keepsAll(&configured) == keepsAll(&t.Topic) {
+			return r.commit(record)
 		}
-		return r.commit(func(*table.Table) ([]byte, error) { return configured.Record(), nil })
+		if err = r.eachStream(t.Streams, func(st *aof.Stream) error { return st.SetRetention(r.ctx, limits) }); err == nil {
+			err = r.commit(record)
+		}
+		return unsettled(err)
 	})
 }

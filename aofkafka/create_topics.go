@@ -1,6 +1,7 @@
 package aofkafka
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -18,7 +19,11 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest, p *kmsg.CreateTopicsR
 		if !r.fits(settingsBytes) {
 			return
 		}
-		out.ErrorCode, out.ErrorMessage = r.explain(createTopic(r, &q.Topics[i], q.ValidateOnly, &out))
+		err := createTopic(r, &q.Topics[i], q.ValidateOnly, &out)
+		if errors.Is(err, aof.ErrExists) { // which clients take for a success
+			err = cmp.Or(r.confirmTable(), err)
+		}
+		out.ErrorCode, out.ErrorMessage = r.explain(err)
 		p.Topics = append(p.Topics, out)
 	}
 }
@@ -31,7 +36,7 @@ func createTopic(r *request, in *kmsg.CreateTopicsRequestTopic, dry bool, out *k
 	}
 	switch {
 	case t.err == nil:
-		return refusef(kerr.TopicAlreadyExists, "the topic %q exists", in.Topic)
+		return fmt.Errorf("%w: topic %q", aof.ErrExists, in.Topic)
 	case !errors.Is(t.err, aof.ErrNotFound):
 		return t.err
 	case partitions < 1 || partitions > maxPartitions:

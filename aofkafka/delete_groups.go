@@ -1,6 +1,7 @@
 package aofkafka
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,7 +19,7 @@ func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest, p *kmsg.DeleteGroupsR
 				case errors.Is(err, aof.ErrInvalid):
 					return kerr.NonEmptyGroup
 				case errors.Is(err, aof.ErrNotFound):
-					return kerr.GroupIDNotFound
+					return cmp.Or[error](r.confirmTable(), kerr.GroupIDNotFound)
 				default:
 					return err
 				}

@@ -35,6 +35,14 @@ func refusef(code *kerr.Error, format string, args ...any) error {
 	return batch.Refusal{Code: code, Why: fmt.Sprintf(format, args...)}
 }
 
+// unsettled marks the failure of a step after which a change may be incomplete or undone. It returns nil for nil.
+func unsettled(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: the change may have been made in part; repeat the request: %w", aof.ErrUnsettled, err)
+}
+
 // causes are the errors that a client has caused, with their codes.
 var causes = []struct {
 	err  error

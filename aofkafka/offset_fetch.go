@@ -20,6 +20,9 @@ func offsetFetch(r *request, q *kmsg.OffsetFetchRequest, p *kmsg.OffsetFetchResp
 	if failed == nil {
 		failed = r.s.engine.View(r.ctx, func(all *table.Table) { stored = all.Offsets(q.Group) })
 	}
+	if failed == nil {
+		failed = r.confirmTable()
+	}
 	if q.Topics == nil && q.Version >= 2 {
 		q.Topics = committedTopics(r, stored)
 	}

@@ -233,3 +233,30 @@ func TestALeaderServesAgainWhenItHasRenewedItsLease(t *testing.T) {
 		c.has("0:a")
 	})
 }
+
+// Clients take these errors to mean that the change has been made.
+func TestARepeatedChangeWaitsForTheBucket(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		a, _ := startPair(t, false)
+		first, second := a.dial(), a.dial()
+		first.expect(createTopic("first", 1), nil) // which upgrades the store's format
+		for _, s := range []struct {
+			change, repeat kmsg.Request
+			want           *kerr.Error
+		}{
+			{createTopic("orders", 2), createTopic("orders", 2), kerr.TopicAlreadyExists},
+			{outsider.commit(0, 0), offsetFetch(), nil},
+			{deleteGroup("billing"), deleteGroup("billing"), kerr.GroupIDNotFound},
+			{deleteTopic(), deleteTopic(), kerr.UnknownTopicOrPartition},
+		} {
+			release := a.holdPuts()
+			first.send(s.change)
+			first.waits(time.Second)
+			second.send(s.repeat)
+			second.waits(time.Second)
+			release()
+			first.receive(nil)
+			second.receive(s.want)
+		}
+	})
+}

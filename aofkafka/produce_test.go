@@ -292,3 +292,37 @@ func TestRequestsShareTheMemoryBudgetWithHTTP(t *testing.T) {
 		c.prompt().produced(nil, 1)
 	})
 }
+
+// The store's background work begins with the first append, which a table full of expired producers would refuse.
+func TestProducersExpireBeforeTheFirstAppendAfterARestart(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		b, c := start(t, nil)
+		c.produce(numbered(0, "a"), 0)
+		o := aoftest.Small()
+		kit.SkewedClock(o, 25*time.Hour)
+		serveDisk(t, b.disk.Crash(1), o).dial().produce(numbered(9, "b"), 1)
+	})
+}
+
+func TestAnOutageAfterARestartDoesNotStopProducers(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		bucket, o := kit.WithBucket()
+		o.HotBudget, o.LocalAge, o.UploadEvery = kit.LeastBudget, time.Minute, time.Second
+		b, c := start(t, o)
+		c.produce(numbered(0, "a"), 0)
+		c.expect(outsider.commit(1, 0), nil)
+		kit.Expect(t, "seal", b.store.Seal(t.Context()), nil)
+		kit.PassTime(time.Hour)
+		equal(t, "local packs", kit.Local(b.store), 0)
+		packs := len(b.store.Packs())
+		kit.PassTime(time.Hour)
+		equal(t, "packs of an idle store", len(b.store.Packs()), packs)
+
+		disk := b.disk.Crash(1)
+		bucket.SetScript(kit.Away)
+		defer bucket.SetScript(nil)
+		c = serveDisk(t, disk, o).dial()
+		c.produce(numbered(1, "b"), 1)
+		c.committed(1, 0)
+	})
+}

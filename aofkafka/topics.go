@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"regexp"
 	"slices"
 	"sync"
@@ -75,8 +74,10 @@ func (r *request) partition(t *topic, n int32) (*aof.Stream, error) {
 	}
 	st := r.s.engine.Stream(t.Streams[n])
 	if st == nil {
-		r.s.host.Warn("kafka partition", "the stream of a Kafka partition has been deleted", slog.String("topic", t.name),
-			slog.Int("partition", int(n)))
+		if len(r.s.admin) == 0 && r.s.engine.Stream(t.Streams[0]) != nil { // otherwise the whole topic is being deleted
+			_ = r.noteFailure(fmt.Errorf("the stream %s#%d has been deleted, but is a partition of its topic. "+
+				"Delete the topic and create it again", t.name, n))
+		}
 		return nil, kerr.UnknownTopicOrPartition
 	}
 	return st, nil
@@ -164,9 +165,14 @@ func (r *request) confirm() error {
 	if r.s.ack != aof.AckBucket {
 		return nil
 	}
-	if err := r.commit(func(*table.Table) ([]byte, error) { return table.OffsetsRecord(""), nil }); err != nil {
-		return fmt.Errorf("%w: the change is on the leader's disk, and not known to be in the bucket: %w",
-			aof.ErrUnsettled, err)
+	return unsettled(r.commit(func(*table.Table) ([]byte, error) { return table.OffsetsRecord(""), nil }))
+}
+
+// confirmTable waits until no failover can undo what the request has seen in the table, which may be the change of
+// another request. It writes nothing.
+func (r *request) confirmTable() error {
+	if r.s.ack != aof.AckBucket {
+		return nil
 	}
-	return nil
+	return r.commit(func(*table.Table) ([]byte, error) { return nil, nil })
 }

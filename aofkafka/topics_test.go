@@ -170,3 +170,30 @@ func TestRefusedSettingsChangeNothing(t *testing.T) {
 		equal(t, "max.message.bytes", c.setting("max.message.bytes"), "1048588")
 	})
 }
+
+func TestADeletedPartitionIsReportedToTheOperator(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		b, c := start(t, nil)
+		kit.Expect(t, "delete", b.stream("orders#1").Delete(t.Context()), nil)
+		c.expect(produce(-1, nil, plain("a")), kerr.UnknownTopicOrPartition)
+		b.logged("a Kafka request failed", "orders#1 has been deleted")
+		c.expect(deleteTopic(), nil)
+		c.expect(createTopic("orders", 2), nil)
+	})
+}
+
+// A full store accepts a retention limit, but not the record with the topic's settings.
+func TestAPartlyMadeChangeIsNotReportedAsRefused(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		b, c := start(t, nil)
+		b.disk.SetFree(0)
+		for _, size := range []int{4000, 100, 1} {
+			for err := error(nil); err == nil; {
+				_, err = b.stream("orders").Append(t.Context(), kit.Noise(1, size))
+			}
+		}
+		c.expect(alter("retention.bytes=100000000"), kerr.RequestTimedOut)
+		b.limits("the limit", &aof.Retention{MaxBytes: 100_000_000})
+		b.disk.SetFree(-1)
+	})
+}
