@@ -232,7 +232,7 @@ func (a *app) forget(ctx context.Context, s *aof.Store, name string, o aof.Forge
 		return notForgotten(a.dir, name, s.Recovery(), err)
 	}
 	if o.Before == 0 {
-		a.notePartitions(ctx, s, report.Stream)
+		notePartitions(ctx, a.note, s, report.Stream)
 	}
 	return a.report(report, report.text)
 }

@@ -46,7 +46,7 @@ func (a *app) forgetMany(ctx context.Context, s *aof.Store, names []string) erro
 			missing = append(missing, name)
 			continue
 		}
-		a.notePartitions(ctx, s, name)
+		notePartitions(ctx, a.note, s, name)
 		info := there[name]
 		report := forgetReport{name, info.ID, info.Records(), givenUp, isBackup(s)}
 		givenUp = nil // the first report has them

@@ -70,7 +70,7 @@ func (a *app) rm(ctx context.Context, s *aof.Store, name string) error {
 	if err := stream.Delete(ctx); err != nil {
 		return streamError(a.dir, name, s.Recovery(), err)
 	}
-	a.notePartitions(ctx, s, name)
+	notePartitions(ctx, a.note, s, name)
 	freed, late := reclaim(ctx, s, room)
 	return errors.Join(late, a.report(rmReport{Stream: name, ID: info.ID, Removed: info.Records(), Freed: freed}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s: deleted with %s; its ID was %d\n", quoteName(name), plural(info.Records(), "record"), info.ID)
@@ -79,9 +79,9 @@ func (a *app) rm(ctx context.Context, s *aof.Store, name string) error {
 }
 
 // notePartitions warns that removing a stream has left what may be the rest of a Kafka topic.
-func (a *app) notePartitions(ctx context.Context, s *aof.Store, name string) {
+func notePartitions(ctx context.Context, note noter, s *aof.Store, name string) {
 	if _, err := s.Stream(ctx, name+"#1"); err == nil {
-		a.note("%s remains. If %s was a Kafka topic, also remove its other partitions, which `aof ls` lists",
+		note("%s remains. If %s was a Kafka topic, also remove its other partitions, which `aof ls` lists",
 			quoteName(name+"#1"), quoteName(name))
 	}
 }
