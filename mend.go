@@ -172,6 +172,9 @@ func (s *writer) refill(ctx context.Context, backup *View, report *MendReport) (
 	if objects, err = s.lookIntoBucket(ctx); err != nil {
 		return false, err
 	}
+	if objects && s.hasUnsaved() { // the journal tail may have their last copy
+		_, _ = s.uploads.sealed(ctx) // whatever it does not recover is still missing
+	}
 	if objects && backup == nil {
 		s.coordinator.GiveUpAbsent()
 	}

@@ -165,6 +165,9 @@ func (u *uploads) sealed(ctx context.Context) (passed []error, err error) {
 	goal := mover.Goal{File: s.journal.OpenID() - 1} // before the first file is opened, this wraps and covers any file
 	start := func() {
 		s.journal.GetReady()
+		if s.hasUnsaved() { // only a checkpoint searches the journal tail for them
+			m.TellAll()
+		}
 		m.Retry()
 		s.journal.FilesMayBeFree() // failed cuts are retried too
 	}
@@ -173,6 +176,12 @@ func (u *uploads) sealed(ctx context.Context) (passed []error, err error) {
 		return done, cmp.Or(s.use(context.Background()), err) // closing may be why packs were skipped
 	})
 	return passed, err
+}
+
+// hasUnsaved reports whether damaged records are in no pack of the bucket.
+func (s *writer) hasUnsaved() (has bool) {
+	s.ledger.Read(func(c *catalog.Catalog) { has = len(c.Unsaved()) > 0 })
+	return has
 }
 
 // uploadErr returns the error that keeps packs from being uploaded at present, or nil.

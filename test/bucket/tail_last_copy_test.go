@@ -60,6 +60,31 @@ func TestTheTailMendsARecordThatIsDamagedBeforeItsCut(t *testing.T) {
 	}
 }
 
+// After a repair, `aof repair --give-up` marks the missing records as lost, which would release their last copy.
+func TestARepairOfARestoredStoreTakesRecordsFromTheTail(t *testing.T) {
+	kit.Run(t, "", func(t *testing.T) {
+		bucket, o := kit.WithBucket()
+		d, s, _ := tailed(t, o, 3)
+		flip(d, s, kit.Text(3))
+		s, _ = kit.Reopen(t, d, s, o)
+		bucket.SetScript(kit.Away)
+		kit.Expect(t, "seal", s.Seal(kit.Ctx), nil)
+		kit.PassTime(time.Minute)
+		rebuilt := func(key string, _ int) bool { return strings.HasSuffix(key, "3.pack.zst") }
+		bucket.SetScript(kit.Refusing(objecttest.Put, rebuilt)) // only the pack without the record is uploaded
+		kit.PassTime(10 * time.Minute)
+		d, _ = kit.Restored(t, bucket)
+		bucket.SetScript(nil)
+		if s, _ = kit.Open(t, d, o); len(s.Missing()) != 1 {
+			t.Fatalf("missing after the restore: %v", s.Missing())
+		}
+		_, err := s.Mend(kit.Ctx, nil, aof.VerifyOptions{})
+		kit.Expect(t, "repair", err, nil)
+		expectNone(t, "missing", s.Missing())
+		expectWhole(t, s, o, 4)
+	})
+}
+
 // The hot file is due for removal, because it also holds a deleted stream.
 func TestDeletedAgeGivesUpNoRecordThatTheTailHas(t *testing.T) {
 	kit.Run(t, "", func(t *testing.T) {
