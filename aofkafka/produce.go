@@ -63,9 +63,11 @@ func serveProduce(r *request, rest *kbin.Reader) error {
 	if q.Acks == 1 && r.s.o.Acks1Disk {
 		ack = aof.AckDurable
 	}
+	wait := requestWait
 	if q.Acks != 0 && q.TimeoutMillis > 0 {
-		r.within(max(time.Second, time.Duration(q.TimeoutMillis)*time.Millisecond))
+		wait = max(time.Second, time.Duration(q.TimeoutMillis)*time.Millisecond)
 	}
+	r.within(wait)
 	var waits []func()
 	var failed error
 	p.Topics = make([]kmsg.ProduceResponseTopic, len(q.Topics))

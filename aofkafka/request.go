@@ -72,7 +72,9 @@ func (r *request) begin(size int) (err error) {
 	if r.term = *r.s.term.Load(); r.term.Err() != nil || !r.s.leads() {
 		r.term, r.notLeader = r.s.dead, errNotLeader
 	}
-	r.within(requestWait)
+	if r.api.key != kmsg.Produce { // which names its own time; a timer is a noticeable part of its cost
+		r.within(requestWait)
+	}
 	if err := r.api.serve(r, &header); err != nil {
 		return fmt.Errorf("the %s request is malformed: %w", r.api.key.Name(), err)
 	}

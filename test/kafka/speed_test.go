@@ -16,7 +16,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -178,28 +177,36 @@ func (m measured) fetch(records int) (n int) {
 	return n
 }
 
-// singles has producers send one record at a time for two seconds. It returns the sorted latencies.
-func (m measured) singles(producers int) (all []time.Duration) {
-	var mu sync.Mutex
+// singles has producers send one record at a time for two seconds, once all are connected. It returns the records per
+// second, and their sorted latencies.
+func (m measured) singles(producers int) (rate float64, all []time.Duration) {
+	send := func(c *kgo.Client, i int) {
+		must(0, c.ProduceSync(m.Context(), &kgo.Record{Value: payloads()[i%1024]}).FirstErr())
+	}
 	var running sync.WaitGroup
-	var end atomic.Bool
-	defer time.AfterFunc(2*time.Second, func() { end.Store(true) }).Stop()
-	for range producers {
+	clients, took := make([]*kgo.Client, producers), make([][]time.Duration, producers)
+	for i := range clients {
+		clients[i] = m.client()
+		running.Go(func() { send(clients[i], 0) })
+	}
+	running.Wait()
+	start := time.Now()
+	for i, c := range clients {
 		running.Go(func() {
-			c := m.client()
-			defer c.Close()
-			for i := 0; !end.Load(); i++ {
-				began := time.Now()
-				must(0, c.ProduceSync(m.Context(), &kgo.Record{Value: payloads()[i%1024]}).FirstErr())
-				mu.Lock()
-				all = append(all, time.Since(began))
-				mu.Unlock()
+			for began := time.Now(); began.Sub(start) < 2*time.Second; began = time.Now() {
+				send(c, len(took[i]))
+				took[i] = append(took[i], time.Since(began))
 			}
 		})
 	}
 	running.Wait()
+	all = slices.Concat(took...)
+	rate = float64(len(all)) / time.Since(start).Seconds()
+	for _, c := range clients {
+		c.Close()
+	}
 	slices.Sort(all)
-	return all
+	return rate, all
 }
 
 // figures are the values of each metric, run by run.
@@ -229,7 +236,7 @@ func BenchmarkBesideKfake(b *testing.B) {
 		f.add("fetch/s-"+side, rate)
 	}
 	singles := func(side string, m measured) {
-		rate, _ := m.cost(func() int { return len(m.singles(64)) })
+		rate, _ := m.singles(64)
 		f.add("singles/s-"+side, rate)
 	}
 	for range speedRuns {
@@ -331,8 +338,7 @@ func BenchmarkPair(b *testing.B) {
 	defer broker.Shutdown(context.Background())
 	m := withTopic(b, l.Addr().String(), os.Getpid(), 1)
 	for _, producers := range []int{1, 64} {
-		var took []time.Duration
-		rate, _ := m.cost(func() int { took = m.singles(producers); return len(took) })
+		rate, took := m.singles(producers)
 		b.ReportMetric(rate, fmt.Sprint("singles/s-", producers))
 		b.ReportMetric(took[len(took)/2].Seconds()*1000, fmt.Sprint("p50-ms-", producers))
 		b.ReportMetric(took[len(took)*99/100].Seconds()*1000, fmt.Sprint("p99-ms-", producers))
