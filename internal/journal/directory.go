@@ -23,6 +23,7 @@ type Directory struct {
 	free    []*File // recycled files, to be used again
 	clean   bool    // current says that the last life ended cleanly
 	tail    *File   // the file that held the end of the journal at open
+	inTail  []*Lane // the lanes that had records in it
 	goesOn  bool    // this life writes to tail
 }
 

@@ -62,6 +62,11 @@ func (r *Recovery) Attach(files []SealedFile, streams []StreamState) *Journal {
 		lanes[streams[i].Ordinal] = r.attachLane(&streams[i], byID)
 		r.missed(&streams[i])
 	}
+	for _, l := range j.mu.lanes { // so far only those with unsealed records
+		if d := j.Directory; d.tail != nil && l.EndsIn(d.tail.File) {
+			d.inTail = append(d.inTail, l)
+		}
+	}
 	j.mu.lanes = lanes
 	for _, l := range lanes {
 		if l.Durable() != l.next-1 {

@@ -135,10 +135,8 @@ func (sp *Supply) reopenTail() error {
 	defer sp.mu.Unlock()
 	capacity := min(f.Size(), f.End()-segment.HeaderBytes-rollBytes+sp.cfg.FileSize)
 	sp.mu.slot = slot{no: sp.mu.slot.no + 1, capacity: capacity, used: f.End(), frames: f.frames, lanes: f.lanes}
-	for _, l := range sp.mu.lanes { // or the number of lanes in the file's outline would grow with each Open
-		if l.EndsIn(f.File) {
-			l.slot = sp.mu.slot.no
-		}
+	for _, l := range sp.dir.inTail { // or the number of lanes in the file's outline would grow with each Open
+		l.slot = sp.mu.slot.no
 	}
 	return nil
 }
