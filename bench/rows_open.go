@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/aof2/aof"
@@ -17,7 +16,7 @@ var (
 	openBytes = 1 << 30
 	tailBytes = 64 << 20
 
-	singlesBytes = int64(48 << 20) // in the open file
+	singlesBytes = int64(57 << 20) // in the open file, which is then full but for its index
 )
 
 // openings is how often a log is opened for one sample, with a part of tailBytes appended each time. What opening reads depends on how full
@@ -98,8 +97,11 @@ func newOpeningSingles(dir string, w work) (side, error) {
 			b := &aof.Batch{Records: []aof.Entry{{Data: noise(w.size)}}, Ack: aof.AckAccepted}
 			for full := int64(0); err == nil && full < singlesBytes; {
 				if _, err = st.AppendBatch(ctx, b); st.Bounds().Next%1000 == 0 {
-					files := store.Files()
-					full = files[slices.IndexFunc(files, func(f aof.FileInfo) bool { return f.State == aof.FileOpen })].DataBytes
+					for _, f := range store.Files() {
+						if f.State == aof.FileOpen {
+							full = f.DataBytes
+						}
+					}
 				}
 			}
 			return errors.Join(err, store.Close())
