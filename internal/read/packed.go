@@ -113,8 +113,9 @@ func (c *Cursor) announce(r *Run, extents []segment.Extent, i int) {
 			r.File.body.Until(last.Off + last.Len)
 		}
 	}
-	if from := extents[i].Off; c.reach == reachScan {
-		r.File.body.Expect(from, min(windowBytes+aheadBytes, last.Off+last.Len-from))
+	// The window itself is left out: the reader would only wait for it, and other scans would find no room.
+	if from, end := extents[i].Off+windowBytes, last.Off+last.Len; c.reach == reachScan && from < end {
+		r.File.body.Expect(from, min(aheadBytes, end-from))
 	}
 }
 
