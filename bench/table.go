@@ -10,7 +10,7 @@ import (
 // peersRow has the cells in which a new store with default options stands beside other logs.
 const peersRow = "PEERS"
 
-// besidePeers returns the table of docs/benchmarks.md in Markdown, or "" if no cell of peersRow has run.
+// besidePeers returns the comparison with other logs in Markdown, or "" if no cell of peersRow has run.
 // It has a column for each log, and a line for each measure of each kind of work.
 func (r report) besidePeers() string {
 	type line struct{ work, measure string }

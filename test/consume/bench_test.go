@@ -17,17 +17,23 @@ import (
 	"github.com/aof2/aof/test/kit"
 )
 
-// compare runs two sides alternately, and reports the median rate of the first as a share of the second's.
-func compare(b *testing.B, side func(ours bool) time.Duration) {
-	var ratios []float64
-	for b.Loop() {
-		first := len(ratios)%2 == 0
-		times := map[bool]time.Duration{first: side(first)}
-		times[!first] = side(!first)
-		ratios = append(ratios, float64(times[false])/float64(times[true]))
+// compare runs two sides alternately, each on that many records. It reports their median rates, and the median rate of
+// the first as a share of the second's.
+func compare(b *testing.B, records float64, side func(ours bool) time.Duration) {
+	runs := map[string][]float64{}
+	for first := true; b.Loop(); first = !first {
+		rates := map[bool]float64{first: records / side(first).Seconds()}
+		rates[!first] = records / side(!first).Seconds()
+		for unit, v := range map[string]float64{
+			"first/s": rates[true], "second/s": rates[false], "rate-ratio": rates[true] / rates[false],
+		} {
+			runs[unit] = append(runs[unit], v)
+		}
 	}
-	slices.Sort(ratios)
-	b.ReportMetric(ratios[len(ratios)/2], "rate-ratio")
+	for unit, values := range runs {
+		slices.Sort(values)
+		b.ReportMetric(values[len(values)/2], unit)
+	}
 }
 
 func openDir(b *testing.B, dir string) (s *aof.Store, closeStore func()) {
@@ -66,7 +72,7 @@ func commitTo(s *aof.Store, data []byte, ack aof.Ack, keyed bool) func(int) erro
 }
 
 func BenchmarkKeyedBesideUnkeyedCommits(b *testing.B) {
-	compare(b, func(keyed bool) time.Duration {
+	compare(b, 64*500, func(keyed bool) time.Duration {
 		s, closeStore := openDir(b, b.TempDir())
 		defer closeStore()
 		return write(b, 500, commitTo(s, kiB, aof.AckDurable, keyed))
@@ -74,7 +80,7 @@ func BenchmarkKeyedBesideUnkeyedCommits(b *testing.B) {
 }
 
 func BenchmarkNumberedBesideUnnumberedAppends(b *testing.B) {
-	compare(b, func(numbered bool) time.Duration {
+	compare(b, 64*300, func(numbered bool) time.Duration {
 		s, closeStore := openDir(b, b.TempDir())
 		defer closeStore()
 		kit.Create(b, s, "a")
@@ -96,7 +102,7 @@ func BenchmarkAnEmptyHandlerBesideRead(b *testing.B) {
 	defer closeStore()
 	write(b, records/64, commitTo(s, kiB, aof.AckDurable, false))
 	runs := 0
-	compare(b, func(consumes bool) time.Duration {
+	compare(b, records, func(consumes bool) time.Duration {
 		ctx, cancel := context.WithCancel(kit.Ctx)
 		defer cancel()
 		began, n := time.Now(), 0
