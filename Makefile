@@ -2,7 +2,7 @@
 # continuous integration run the same lines.
 
 .DEFAULT_GOAL := help
-.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-minio soak-seaweedfs soak-send upgrade alerts kafka-clients kafka-faults bench bench-kafka page screenshot bench-quick bench-find bench-against baseline demo man dist deb dist-test deploy-test cross ci clean
+.PHONY: help check fmt test peers fuzz fuzz-short crash kernel soak soak-pair soak-minio soak-seaweedfs soak-send upgrade alerts kafka-clients kafka-faults bench bench-kafka page screenshot bench-table bench-chart bench-quick bench-find bench-against baseline demo man dist deb dist-test deploy-test cross ci clean
 
 BENCHTIME ?= 1s
 OUT ?= bench/results
@@ -72,7 +72,14 @@ bench: ## Benchmarks of the packages, then every row of docs/dev/benchmarks.md, 
 	go test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) ./...
 	cd bench && GOWORK=off go run . -out $(abspath $(OUT))
 
-bench-quick: ## The table of docs/benchmarks.md, in ten minutes: new stores beside other logs; OUT=dir for the report
+bench-table: bench-quick bench-find bench-kafka ## Measure every row of docs/benchmarks.md, in half an hour
+	cd bench && GOWORK=off go run . -quick -rows P8 -pairs 5 -out ''
+	go test ./test/consume -run '^$$' -bench . -benchtime 7x
+
+bench-chart: ## Draw docs/images/benchmarks.svg from the table of docs/benchmarks.md
+	go test ./docs -count=1 -run TestTheChartShowsTheTableOfBenchmarks -draw
+
+bench-quick: ## New stores beside other logs, in ten minutes; OUT=dir for the report
 	cd bench && GOWORK=off go run . -quick -rows PEERS -pairs 3 -out $(abspath $(OUT))
 
 bench-find: ## aof cat --find beside zstd -dc | grep, in 1 GiB of packed lines: five minutes
