@@ -60,7 +60,7 @@ func putBuffer(b *[]byte) {
 func serveConn(s *Server, nc net.Conn) {
 	s.stats.connections.Add(1)
 	defer s.stats.connections.Add(-1)
-	defer nc.Close()
+	defer func() { _ = nc.Close() }() // all responses have been written, or cannot be
 	gone, leave := context.WithCancel(s.ending)
 	c := &conn{s: s, net: nc, gone: gone, queue: make(chan *request, inFlight), in: bufio.NewReader(nc)}
 	c.login = newLogin(s, nc.RemoteAddr())

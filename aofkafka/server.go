@@ -144,7 +144,7 @@ func (s *Server) enter() bool {
 // Serve accepts connections until Shutdown is called or the listener is closed, and closes the listener. Other errors,
 // such as a lack of files, are logged and retried. For TLS, pass the result of tls.NewListener.
 func (s *Server) Serve(l net.Listener) error {
-	defer l.Close()
+	defer func() { _ = l.Close() }()                              // it may be closed already
 	defer context.AfterFunc(s.ending, func() { _ = l.Close() })() // Accept reports it
 	for {
 		c, err := l.Accept()

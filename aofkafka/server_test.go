@@ -32,9 +32,10 @@ func TestEveryVersionOfEveryRequest(t *testing.T) {
 					defer func() { c.version = version }()
 				}
 				p := c.expect(s.request, nil)
-				if key == kmsg.DeleteRecords {
+				switch key {
+				case kmsg.DeleteRecords:
 					equal(t, "first offset", c.offsetAt(-2), 1)
-				} else if key == kmsg.OffsetFetch {
+				case kmsg.OffsetFetch:
 					c.has("0:a 1:b", "")
 					c.committed(1, 0)
 				}
@@ -177,8 +178,14 @@ func TestServeEndsWithShutdown(t *testing.T) {
 func TestAddressesAreChecked(t *testing.T) {
 	t.Parallel()
 	for _, o := range []aofkafka.Options{
-		{Advertise: "a"}, {Advertise: ":9092"}, {Advertise: "0.0.0.0:9092"}, {Advertise: "a:0"}, {Advertise: "a:65536"},
-		{Peer: "b:1"}, {Advertise: "a:1", Peer: "a:1"}, {Advertise: "a:1", Peer: "b"},
+		{Advertise: "a"},
+		{Advertise: ":9092"},
+		{Advertise: "0.0.0.0:9092"},
+		{Advertise: "a:0"},
+		{Advertise: "a:65536"},
+		{Peer: "b:1"},
+		{Advertise: "a:1", Peer: "a:1"},
+		{Advertise: "a:1", Peer: "b"},
 	} {
 		if o.Check(true) == nil {
 			t.Errorf("%+v is accepted", o)
