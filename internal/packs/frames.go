@@ -184,8 +184,8 @@ func (c *frames) lookLocked(by *Copy, f seekable.Frame, from, to int64) (e *entr
 func (c *frames) loaded(e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	close(e.done)
 	delete(c.mu.filling, e)
+	close(e.done)
 	size := int64(cap(e.data))
 	switch {
 	case e.gone:
