@@ -322,7 +322,8 @@ func (f *fetching) fill(ctx, idle context.Context) error {
 	r, bytes := f.reader, 0
 	var passing <-chan time.Time // fires when the position is to move over records of other types
 	for ctx.Err() == nil {
-		rec, err := r.next((*Reader).nextHere)
+		var rec StreamRecord
+		err := r.next((*Reader).nextHere, &rec)
 		if passing == nil && err != nil && r.Position() != f.Position {
 			passing = time.After(passedWait)
 		}

@@ -370,7 +370,7 @@ func (r *Reader) gone() error {
 // BlockHydration after skipping a few thousand records. At the end set in ReaderOptions it returns io.EOF.
 func (r *Reader) TryNext() (rec Record, err error) {
 	for range mostPassed {
-		if rec, err = r.tryNext(); err == errPassed {
+		if err = r.tryNext(&rec); err == errPassed {
 			continue
 		}
 		if err == nil || r.origin == nil {
@@ -383,29 +383,30 @@ func (r *Reader) TryNext() (rec Record, err error) {
 	return Record{}, passedMany()
 }
 
-// tryNext is TryNext within one life, and for one record: it may return errPassed.
-func (r *Reader) tryNext() (rec Record, err error) {
-	if err = r.fetched(); err != nil {
-		return Record{}, err
+// tryNext is TryNext within one life, and for one record: it may return errPassed. It stores the record in rec.
+func (r *Reader) tryNext(rec *Record) error {
+	err := r.fetched()
+	if err != nil {
+		return err
 	}
-	if err = r.step(&rec); err == nil || err == errPassed {
-		return rec, err
+	if err = r.step(rec); err == nil || err == errPassed {
+		return err
 	}
 	if err != errFill {
 		var b *WouldBlockError
 		if errors.As(err, &b) {
 			r.fetches.tails.Add(1)
 		}
-		return Record{}, err
+		return err
 	}
 	f := &fetch{}
 	cursor := r.cursor
 	if !r.fetches.run(r.fetches.local, func() { r.fetches.fill(f, cursor, r.localOnly) }) {
-		return Record{}, ErrClosed
+		return ErrClosed
 	}
 	r.fetch = f
 	r.fetches.started.Add(1)
-	return Record{}, r.fetching()
+	return r.fetching()
 }
 
 // Next returns the next record. It reads from the disk in the calling goroutine, and waits for the bucket, or for a new

@@ -45,14 +45,12 @@ func (r *Reader) fetched() error {
 	return r.failed(f.err)
 }
 
-// nextHere is TryNext, but it reads the local disk in the calling goroutine.
-func (r *Reader) nextHere() (rec Record, err error) {
-	if err = r.fetched(); err != nil {
-		return Record{}, err
-	}
-	for {
-		if err = r.step(&rec); err == nil {
-			return rec, nil
+// nextHere is tryNext, but it reads the local disk in the calling goroutine.
+func (r *Reader) nextHere(rec *Record) error {
+	err := r.fetched()
+	for err == nil {
+		if err = r.step(rec); err == nil {
+			return nil
 		}
 		if err == errFill {
 			err = r.cursor.FillLocal()
@@ -66,10 +64,8 @@ func (r *Reader) nextHere() (rec Record, err error) {
 				}
 			}
 		}
-		if err != nil {
-			return Record{}, err
-		}
 	}
+	return err
 }
 
 // takeFetch waits for the pending fetch and returns its error in the form for the caller.

@@ -226,7 +226,7 @@ func (v *View) StoreReader(ctx context.Context, o StoreReaderOptions) (*StoreRea
 // io.EOF.
 func (r *StoreReader) TryNext() (rec StreamRecord, err error) {
 	for range mostPassed {
-		if rec, err = r.next((*Reader).tryNext); err != errPassed {
+		if err = r.next((*Reader).tryNext, &rec); err != errPassed {
 			return rec, err
 		}
 	}
@@ -235,13 +235,12 @@ func (r *StoreReader) TryNext() (rec StreamRecord, err error) {
 
 // Next returns the next record. It reads from the disk in the calling goroutine, and waits for the bucket, or for a new
 // record, until ctx ends or the store closes. At the end set in the options it returns io.EOF.
-func (r *StoreReader) Next(ctx context.Context) (StreamRecord, error) {
+func (r *StoreReader) Next(ctx context.Context) (rec StreamRecord, err error) {
 	for {
 		if ctx.Err() != nil {
 			return StreamRecord{}, ctxerr.Error(ctx)
 		}
-		rec, err := r.next((*Reader).nextHere)
-		if err == nil {
+		if err = r.next((*Reader).nextHere, &rec); err == nil {
 			return rec, nil
 		} else if err == errPassed {
 			continue
@@ -270,34 +269,38 @@ func (r *StoreReader) All(ctx context.Context) iter.Seq2[StreamRecord, error] {
 	}
 }
 
-// next returns the next record, or errPassed after one of another type. It calls read to get the next record of one
-// stream.
-func (r *StoreReader) next(read func(*Reader) (Record, error)) (rec StreamRecord, err error) {
+// next stores the next record in rec, or returns errPassed after one of another type. It calls read to get the next
+// record of one stream. Records are passed by pointer, because copying one costs as much as verifying a small one.
+func (r *StoreReader) next(read func(*Reader, *Record) error, rec *StreamRecord) error {
 	for {
-		if rec, err = r.step(read); err == nil || r.closed || !outlived(r.life, r.j, err) {
-			return rec, err
+		err := r.step(read)
+		if s := r.last; err == nil {
+			rec.Record, rec.Stream, rec.Place, rec.store, rec.id, rec.from = s.record, s.name, s.place, r.id, s.ordinal, r
+		}
+		if err == nil || r.closed || !outlived(r.life, r.j, err) {
+			return err
 		}
 		if err = r.moveOn(); err != nil {
-			return rec, err
+			return err
 		}
 	}
 }
 
-// step is next within one life.
-func (r *StoreReader) step(read func(*Reader) (Record, error)) (StreamRecord, error) {
+// step is next within one life. It leaves the record in r.last.
+func (r *StoreReader) step(read func(*Reader, *Record) error) error {
 	if r.closed || r.j.Closed() {
-		return StreamRecord{}, ErrClosed
+		return ErrClosed
 	}
 	r.goOn()
 	for {
 		if err := r.know(read); err != nil {
-			return StreamRecord{}, err
+			return err
 		}
 		if len(r.ready) == 0 || r.ready[0].place > r.placed {
 			if r.look() {
 				continue
 			}
-			return StreamRecord{}, r.ended()
+			return r.ended()
 		}
 		s := r.ready.pop()
 		if !s.known {
@@ -306,7 +309,7 @@ func (r *StoreReader) step(read func(*Reader) (Record, error)) (StreamRecord, er
 		}
 		if s.place > r.end {
 			r.ready.push(s)
-			return StreamRecord{}, r.ended()
+			return r.ended()
 		}
 		if r.skip > 0 && s.place <= r.began {
 			r.last = s
@@ -316,15 +319,15 @@ func (r *StoreReader) step(read func(*Reader) (Record, error)) (StreamRecord, er
 		}
 		if held := s.gate.holds(uint64(s.record.Seq)); held != nil {
 			if err := r.holdBack(s, held); err != nil {
-				return StreamRecord{}, err
+				return err
 			}
 			continue
 		}
 		if r.last = s; s.passed {
 			r.goOn()
-			return StreamRecord{}, errPassed
+			return errPassed
 		}
-		return StreamRecord{Record: s.record, Stream: s.name, Place: s.place, store: r.id, id: s.ordinal, from: r}, nil
+		return nil
 	}
 }
 

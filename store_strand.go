@@ -53,7 +53,7 @@ func (s *strand) leave() {
 }
 
 // know finds the next record of each stream that is due. The fetches of several streams run concurrently.
-func (r *StoreReader) know(read func(*Reader) (Record, error)) (blocked error) {
+func (r *StoreReader) know(read func(*Reader, *Record) error) (blocked error) {
 	for i := len(r.due) - 1; i >= 0; i-- {
 		s := r.due[i]
 		err := r.find(s, read)
@@ -75,14 +75,14 @@ func (r *StoreReader) know(read func(*Reader) (Record, error)) (blocked error) {
 }
 
 // find makes a stream that is due ready or idle.
-func (r *StoreReader) find(s *strand, read func(*Reader) (Record, error)) error {
+func (r *StoreReader) find(s *strand, read func(*Reader, *Record) error) error {
 	for {
 		if s.reader == nil {
 			if later, err := r.open(s); later || err != nil {
 				return s.missing(err)
 			}
 		}
-		record, err := read(s.reader)
+		err := read(s.reader, &s.record)
 		if s.passed = err == errPassed; s.passed {
 			s.place, s.known, s.record = s.reader.seen.Place, true, Record{Seq: s.reader.at.Seq}
 			r.ready.push(s)
@@ -98,7 +98,7 @@ func (r *StoreReader) find(s *strand, read func(*Reader) (Record, error)) error 
 			}
 			return err
 		}
-		s.place, s.known, s.record = s.reader.place, true, record
+		s.place, s.known = s.reader.place, true
 		r.ready.push(s)
 		return nil
 	}
