@@ -60,7 +60,7 @@ func TestWhatWasDecodedAheadIsReadWithoutTheSource(t *testing.T) {
 
 func TestWhatIsDecodedAheadIsBounded(t *testing.T) {
 	want := makePack(t, 1, 40)
-	p, _, table := want.copyOf(t, newCache(t, 32<<20), "a")
+	p, _, table := want.copyOf(t, newCache(t, 8<<20), "a")
 	begin := func() (n int) {
 		for i := range table.Len() {
 			f := table.Frame(i)
@@ -91,10 +91,31 @@ func TestWhatIsDecodedAheadIsBounded(t *testing.T) {
 	}
 }
 
+// Scans of several streams have more frames decoded ahead than the share of fresh frames holds.
+func TestFramesDecodedAheadStayInAFullCache(t *testing.T) {
+	often, want := makePack(t, 1, 40), makePack(t, 2, 7)
+	cache := newCache(t, 4<<20)
+	p, _, table := often.copyOf(t, cache, "a")
+	for i := range 2 * table.Len() {
+		if _, err := p.ReadAt(t.Context(), make([]byte, 10), table.Frame(i/2).Off); err != nil {
+			t.Fatal(err)
+		}
+	}
+	q, m, table := want.copyOf(t, cache, "b")
+	for i := range table.Len() {
+		if f := table.Frame(i); !q.Ahead(f, want.stored(f), func(int) {}) {
+			t.Fatalf("no room for frame %d", i)
+		}
+	}
+	if same(t, q, want.raw, frameBytes); m.reads != 0 {
+		t.Errorf("%d of %d frames were decoded again", m.reads, table.Len())
+	}
+}
+
 // Frames that were decoded for who stopped reading make room for those who read on.
 func TestWhatNobodyComesForMakesRoom(t *testing.T) {
 	left, want := makePack(t, 1, 40), makePack(t, 2, 40)
-	cache := newCache(t, 32<<20)
+	cache := newCache(t, 8<<20)
 	p, _, table := left.copyOf(t, cache, "a")
 	for i := 0; i < table.Len() && p.Ahead(table.Frame(i), left.stored(table.Frame(i)), func(int) {}); i++ {
 	}
@@ -178,7 +199,7 @@ func TestDamageOfWhatWasDecodedAheadIsLeftToReaders(t *testing.T) {
 func TestExpectedFramesAreDecodedBeforeTheyAreRead(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	want := makePack(t, 1, 40)
-	p, m, table := want.copyOf(t, newCache(t, 32<<20), "a")
+	p, m, table := want.copyOf(t, newCache(t, 8<<20), "a")
 	bad := table.Frame(3)
 	m.file[bad.StoredOff+bad.StoredLen/2]++
 	p.Expect(100, table.Frame(2).Off)
@@ -188,7 +209,7 @@ func TestExpectedFramesAreDecodedBeforeTheyAreRead(t *testing.T) {
 		t.Errorf("three frames took %d reads of the source: %v", m.reads, err)
 	}
 	p.Expect(bad.Off, int64(len(want.raw)))
-	if n := p.cache.early(); n > 32<<20/earlyShare || n < 32<<20/earlyShare/2 {
+	if n := p.cache.early(); n > 8<<20/earlyShare || n < 8<<20/earlyShare/2 {
 		t.Errorf("%d bytes are decoded ahead", n)
 	}
 	if n, err := p.ReadAt(t.Context(), b, bad.Off); n != 0 || !errors.Is(err, ErrDamaged) {

@@ -14,9 +14,10 @@ import (
 // copies of its pack they read.
 //
 // A scan does not push out frames that are read often. A new frame is fresh. Fresh frames have an eighth of the budget,
-// first in, first out. A frame is kept, in the rest of the budget, if it is read again while fresh, or decoded again
-// soon after its removal. A read that begins where the frame's last read ended continues a scan, and does not count as
-// reading again. Kept frames that were not read since their last check are removed first.
+// first in, first out, plus the size of those that were decoded ahead, which would otherwise leave before they are read.
+// A frame is kept, in the rest of the budget, if it is read again while fresh, or decoded again soon after its removal.
+// A read that begins where the frame's last read ended continues a scan, and does not count as reading again. Kept
+// frames that were not read since their last check are removed first.
 type frames struct {
 	limit int64
 	mu    struct {
@@ -65,7 +66,7 @@ type entry struct {
 const (
 	freshShare  = 8   // of the budget, one part for fresh frames
 	largeShare  = 8   // a frame larger than such a part of the budget is not kept at all
-	earlyShare  = 16  // of the budget, one part for what was decoded ahead and is not read yet
+	earlyShare  = 4   // of the budget, one part for what was decoded ahead and is not read yet
 	idleReads   = 256 // after so many other reads, an unread frame that was decoded ahead may be removed
 	bufferSteps = 16 << 10
 )
@@ -208,7 +209,7 @@ func (c *frames) loaded(e *entry) {
 func (c *frames) roomLocked(size int64) (buf []byte) {
 	for c.mu.bytes+size > c.limit && len(c.mu.fresh)+len(c.mu.kept) > 0 {
 		var e *entry
-		if len(c.mu.kept) == 0 || c.mu.young+size > c.limit/freshShare && len(c.mu.fresh) > 0 {
+		if len(c.mu.kept) == 0 || c.mu.young+size > c.limit/freshShare+c.mu.early && len(c.mu.fresh) > 0 {
 			e = c.mu.fresh[0]
 			c.mu.fresh = c.mu.fresh[1:]
 			c.mu.young -= int64(cap(e.data))
