@@ -1,6 +1,8 @@
 package aofcmd
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"os"
 	"strings"
@@ -82,6 +84,23 @@ func TestCatContinuesAtThePositionOfItsConsumer(t *testing.T) {
 		c.outputs("cat ord* --consumer all --limit 1", "orders a")
 		c.outputs("cat orders --consumer m", "d")
 	})
+}
+
+// passingLog is a log in which every fetch passes records of other types.
+type passingLog struct{ aof.Log }
+
+func (passingLog) Fetch(context.Context, aof.Session) (aof.Fetched, error) {
+	return aof.Fetched{To: aof.Position{Place: 1}}, nil
+}
+
+func TestCatOfAConsumerEndsBesideAWriterOfOtherTypes(t *testing.T) {
+	t.Parallel()
+	log := &printingLog{Log: passingLog{}}
+	for _, want := range []error{nil, errCaughtUp} {
+		if _, err := log.Fetch(t.Context(), aof.Session{}); !errors.Is(err, want) {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
 }
 
 func TestConsumersAreListedResetAndRemoved(t *testing.T) {

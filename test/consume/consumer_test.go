@@ -155,6 +155,25 @@ func TestAFailedRecordIsRetriedAndThenBecomesADeadLetter(t *testing.T) {
 	})
 }
 
+func TestADeadLetterThatIsTooLargeKeepsOnlyItsKey(t *testing.T) {
+	const most = 1 << 10
+	both(t, func() *aof.Options { o := aoftest.Small(); o.MaxRecord = most; return o }, func(t *testing.T, s *site) {
+		s.commit(&aof.Commit{Append: []aof.Part{{Stream: "in", Records: []aof.Entry{
+			{Key: []byte("k"), Data: make([]byte, most-16)}, {Key: make([]byte, most-16)},
+		}}}})
+		o := on("in")
+		o.MaxAttempts, o.DeadLetter = 1, "dead"
+		stop := s.run("c", o, func(context.Context, *aof.Delivery) error { return errors.New("no") })
+		kit.PassTime(time.Minute)
+		kit.Expect(t, "consume", stop(), nil)
+		var got []string
+		for _, r := range s.records("dead") {
+			got = append(got, fmt.Sprintf("%q %q %v", r.Key, r.Data, r.Headers[len(r.Headers)-1]))
+		}
+		equal(t, "dead letters", got, `["k" "" {aof-omitted true} "" "" {aof-omitted true}]`)
+	})
+}
+
 func TestARecordThatKeepsFailingIsNeverSkipped(t *testing.T) {
 	both(t, aoftest.Small, func(t *testing.T, s *site) {
 		s.add("in", "1", "2")

@@ -235,19 +235,53 @@ func TestASendersHoldAndItsEndSurviveAFailover(t *testing.T) {
 
 func TestAHoldLastsUntilThePositionIsInTheBucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := withBucket()
-		o.Retention.MaxRecords = 1
-		s, holds := newSite(t, o, false), on("in")
-		holds.Hold = true
-		kit.Expect(t, "create", s.SetConsumer(t.Context(), "c", holds), nil)
-		s.fill(12)
-		kit.Expect(t, "upload", s.store.Upload(t.Context()), nil)
-		kit.Expect(t, "consume", s.run("c", holds, func(context.Context, *aof.Delivery) error { return nil })(), nil)
+		s := heldAndHandled(t)
 		kit.PassTime(time.Minute)
 		equal(t, "first record", s.first(), 1)
 		kit.Expect(t, "upload", s.store.Upload(t.Context()), nil)
 		if kit.PassTime(time.Minute); s.first() == 1 {
 			t.Error("the hold has outlasted the upload")
 		}
+	})
+}
+
+// heldAndHandled returns a store whose consumer "c" holds 12 records and has handled them. The bucket has the records,
+// but not that position.
+func heldAndHandled(t *testing.T) *site {
+	t.Helper()
+	o := withBucket()
+	o.Retention.MaxRecords = 1
+	s, holds := newSite(t, o, false), on("in")
+	holds.Hold = true
+	kit.Expect(t, "create", s.SetConsumer(t.Context(), "c", holds), nil)
+	s.fill(12)
+	kit.Expect(t, "upload", s.store.Upload(t.Context()), nil)
+	kit.Expect(t, "consume", s.run("c", holds, func(context.Context, *aof.Delivery) error { return nil })(), nil)
+	return s
+}
+
+func TestAResetMovesAHoldBackBeforeItIsUploaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := heldAndHandled(t)
+		kit.Expect(t, "create", s.SetConsumer(t.Context(), "other", aof.ConsumerOptions{Hold: true}), nil)
+		kit.Expect(t, "upload", s.store.Upload(t.Context()), nil)
+		kit.PassTime(time.Minute) // only the other consumer holds the records now
+		kit.Expect(t, "reset", s.ResetConsumer(t.Context(), "c", aof.Start{}), nil)
+		kit.Expect(t, "delete", s.DeleteConsumer(t.Context(), "other"), nil)
+		kit.PassTime(time.Minute)
+		equal(t, "first record", s.first(), 1)
+	})
+}
+
+func TestAHoldLastsInAStoreThatIsOpenedWithoutItsBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := heldAndHandled(t)
+		disk, without := s.disk.Copy(), *s.opts
+		without.Cold = nil
+		s.opts = &without
+		s.open(disk)
+		s.fill(4)
+		kit.PassTime(time.Minute)
+		equal(t, "first record", s.first(), 1)
 	})
 }
