@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -119,6 +120,44 @@ func TestDamageInAnOutlinedOpenFileIsFoundByReadersAndBySealing(t *testing.T) {
 		}
 		w = open(t, w.kill(), roomy)
 		w.wantRecords(w.j.Lane(1), append(want, "more")...)
+	}
+}
+
+// No later frame proves that these records were acknowledged, so a crash would discard them and reuse their seqs.
+func TestOpenReportsDamageInTheLastRoundOfAnOutlinedFile(t *testing.T) {
+	w, _ := outlinedOpen(t)
+	w.idle()
+	var ticket Ticket
+	for i := range 3 { // each is an extent, and the round waits for its leader
+		next, err := w.j.TryAppend(w.j.Lane(1), Batch{Records: [][]byte{make([]byte, 40_000)}}, i == 0, nil)
+		if err != nil {
+			t.Fatal(err)
+		} else if i == 0 {
+			ticket = next
+		}
+	}
+	w.j.mu.Lock()
+	w.j.mu.slot.capacity = w.j.mu.slot.used // no room for a mark
+	w.j.mu.Unlock()
+	if err := w.j.Wait(context.WithoutCancel(t.Context()), ticket); err != nil {
+		t.Fatal(err)
+	}
+	closed := w.close()
+	all := frames(t, closed, 1)
+	round := all[len(all)-3:]
+	if round[2].Kind != segment.KindData || round[0].Watermark != round[2].Watermark {
+		t.Fatalf("the file does not end with the round: %+v", round)
+	} else if w = open(t, closed.Clone(), roomy); w.found.Scanned != 0 {
+		t.Fatalf("the intact file was read: %+v", w.found)
+	}
+	for i, frame := range round {
+		for _, part := range []int64{8, segment.FrameHeaderBytes + 100} { // of the header, and of the payload
+			mem := closed.Clone()
+			spoil(t, mem, 1, frame.Offset+part)
+			if w = open(t, mem, roomy); len(w.found.Damage) == 0 {
+				t.Errorf("byte %d of frame %d: found %+v", part, i, w.found)
+			}
+		}
 	}
 }
 

@@ -20,6 +20,11 @@ func (r *Recovery) takeOutlined(f *File, end int64, open bool) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	if open {
+		if intact, err := f.endsIntact(o.Runs, end); !intact || err != nil {
+			return false, err
+		}
+	}
 	f.SetEnd(end)
 	f.SetState(read.StateRolled)
 	if len(o.Runs) > 0 && o.Runs[0].Ordinal == 0 {
@@ -60,6 +65,35 @@ func (r *Recovery) takeOutlined(f *File, end int64, open bool) (bool, error) {
 	}
 	r.step("%s is complete, and its outline locates its records: its data is read when it is sealed", f.Name())
 	return true, nil
+}
+
+// endsIntact reports whether the frames after a file's newest watermark verify. Only the clean end proves that they
+// were acknowledged. Activation withdraws it, and after a crash their damage would pass for a torn write.
+func (f *File) endsIntact(runs []segment.Run, end int64) (bool, error) {
+	var from, watermark, damageEnd int64 = segment.HeaderBytes, segment.HeaderBytes, 0
+	for _, run := range runs {
+		from = max(from, run.Extents[len(run.Extents)-1].Off)
+	}
+	for ; watermark < end; from, end = watermark, from { // the last extent, then the rest of its round
+		s := segment.NewScan(f, f.Nonce, from, end, segment.WalkerOptions{})
+		for s.Next() {
+			hole := s.Hole()
+			if hole == nil {
+				var err error
+				if hole, err = s.CheckFrame(); err != nil {
+					return false, err
+				}
+				watermark = max(watermark, s.Frame().Watermark)
+			}
+			if hole != nil {
+				damageEnd = max(damageEnd, hole.End)
+			}
+		}
+		if s.Err() != nil {
+			return false, s.Err()
+		}
+	}
+	return damageEnd <= watermark, nil
 }
 
 // addRun adds a run of an outline to its lane.
