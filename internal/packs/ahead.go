@@ -37,12 +37,13 @@ func (p *Copy) Expect(off, length int64) {
 			continue
 		}
 		stored := c.take(f.StoredLen)
-		err := p.source.ReadFrame(context.Background(), *stored, t, f, f.Index)
+		if err := p.source.ReadFrame(context.Background(), *stored, t, f, f.Index); err != nil {
+			c.give(stored)
+			fill(func([]byte) error { return err }) // not in a goroutine, which could outlast a closed source
+			return
+		}
 		go fill(func(dst []byte) error {
 			defer c.give(stored)
-			if err != nil {
-				return err
-			}
 			return c.decoder.Decode(dst, *stored, f)
 		})
 	}

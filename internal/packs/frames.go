@@ -14,7 +14,7 @@ import (
 // copies of its pack they read.
 //
 // A scan does not push out frames that are read often. A new frame is fresh. Fresh frames have an eighth of the budget,
-// first in, first out, plus the size of those that were decoded ahead, which would otherwise leave before they are read.
+// first in, first out, plus the size of those decoded ahead, which would otherwise leave before they are read.
 // A frame is kept, in the rest of the budget, if it is read again while fresh, or decoded again soon after its removal.
 // A read that begins where the frame's last read ended continues a scan, and does not count as reading again. Kept
 // frames that were not read since their last check are removed first.
