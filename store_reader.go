@@ -275,7 +275,8 @@ func (r *StoreReader) next(read func(*Reader, *Record) error, rec *StreamRecord)
 	for {
 		err := r.step(read)
 		if s := r.last; err == nil {
-			rec.Record, rec.Stream, rec.Place, rec.store, rec.id, rec.from = s.record, s.name, s.place, r.id, s.ordinal, r
+			rec.Record = s.record
+			rec.Stream, rec.Place, rec.store, rec.id, rec.from = s.name, s.place, r.id, s.ordinal, r
 		}
 		if err == nil || r.closed || !outlived(r.life, r.j, err) {
 			return err

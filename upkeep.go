@@ -16,8 +16,8 @@ import (
 //
 // An open store removes unreadable journal files and packs automatically; only Reclaim does the rest. It is for
 // programs that trim and then close the store, or that need the space at once. It does not touch files and packs with a
-// readable record, or objects in the bucket. It closes the open journal file only if that is a reused file. If
-// something could not be removed, the error explains why.
+// readable record, or objects in the bucket. It closes the open journal file only if bytes follow its data: in a reused
+// file, or after a clean shutdown that left an index there. If something could not be removed, the error explains why.
 func (s *Store) Reclaim(ctx context.Context) error {
 	wr, err := s.leader(ctx)
 	if err != nil {
