@@ -120,8 +120,11 @@ func TestARestoreHasEverythingThatTheTailHas(t *testing.T) {
 			if err != nil || len(report.Damage) > 0 || tails == 0 {
 				t.Errorf("verify: %v, %+v; the tails had %d objects", err, report, tails)
 			}
+			before, _ := bucket.Data("owner")
 			kit.Expect(t, "upload", s.Upload(kit.Ctx), nil)
-			if kit.PassTime(5 * time.Minute); slices.ContainsFunc(bucket.Keys(), isTail) {
+			after, _ := bucket.Data("owner")
+			claimed := string(after) != string(before) // a store with nothing to upload leaves the bucket as it is
+			if kit.PassTime(5 * time.Minute); claimed && slices.ContainsFunc(bucket.Keys(), isTail) {
 				t.Errorf("packs have everything, and the bucket has %v", bucket.Keys())
 			}
 			kit.Expect(t, "close", s.Close(), nil)

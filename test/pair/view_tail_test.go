@@ -177,7 +177,8 @@ func TestAViewTakesOneRequestForEachPiece(t *testing.T) {
 		began := time.Now()
 		v := viewOf(w, l)
 		n, took := len(pieces(bucket)), time.Since(began)
-		if n < 40 || int(requests.Load()) > n+4 || took > 300*time.Millisecond {
+		others := testsize.Pick(t, 4, 5) // the manifest twice, a listing, the end, and a snapshot if that is large
+		if n < 40 || int(requests.Load()) > n+others || took > 300*time.Millisecond {
 			w.Errorf("%d requests for %d pieces, in %v", requests.Load(), n, took)
 		}
 		shows(w, v, 40)
