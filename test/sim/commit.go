@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/aof2/aof"
+	"github.com/aof2/aof/internal/journal"
+	"github.com/aof2/aof/internal/segment"
 )
 
 // Committing is a Store that appends to several streams at once.
@@ -57,6 +59,9 @@ func (g *generator) commits(p *Plan) {
 				if op.Kind != DoAppend || rng.IntN(2) == 0 || len(op.Lengths) == 1 && op.Lengths[0] > g.room/2 {
 					continue
 				}
+				if commitBytes(op.Lengths) > journal.BatchRoom(p.Setting.HotFileSize) {
+					continue
+				}
 				c[i] = Op{Kind: DoCommit, Stream: op.Stream, Mode: op.Mode, Lengths: op.Lengths}
 				if len(op.Lengths) == 1 {
 					c[i].Lengths = []int{op.Lengths[0], op.Lengths[0]}
@@ -64,6 +69,14 @@ func (g *generator) commits(p *Plan) {
 			}
 		}
 	}
+}
+
+// commitBytes is an upper bound for the size of a commit. It exceeds that of a batch, because each record has a frame.
+func commitBytes(lengths []int) (n int64) {
+	for _, length := range lengths {
+		n += segment.FrameLength(1, int64(length+segment.MaxCommitAttributeBytes))
+	}
+	return n
 }
 
 // part is a batch of a commit. Its field expect is its seq, if the commit is accepted.
