@@ -30,7 +30,9 @@ func TestARestoreBringsBackWhatLimitsKeep(t *testing.T) {
 
 func restoresInRandomLives(t *testing.T, rng *rand.Rand) {
 	const record = 500
-	weather := func(objecttest.Request) objecttest.Fault {
+	seed := rng.Uint64()
+	weather := func(r objecttest.Request) objecttest.Fault {
+		rng := rand.New(rand.NewPCG(seed, uint64(r.N))) // requests run in other goroutines
 		kinds := []objecttest.Kind{objecttest.Refuse, objecttest.Lose, objecttest.Late}
 		f := objecttest.Fault{Delay: time.Duration(rng.IntN(300)) * time.Millisecond, Later: rng.IntN(20)}
 		if i := rng.IntN(30); i < len(kinds) {
