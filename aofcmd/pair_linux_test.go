@@ -70,6 +70,13 @@ func newPair(t *testing.T, flags ...string) (one, two *served, both *cli, bucket
 	one.c.okPipe("1\n", "append", "s", "--ack", "bucket")
 	two = newCLI(t).machine("two", bucket, flags...)
 	two.becomes(wire.RoleFollows)
+	tick := time.NewTicker(20 * time.Millisecond) // a follower marks its directory just after it reports its role
+	defer tick.Stop()
+	for end := time.Now().Add(time.Minute); pairName(two.c.dir) == ""; <-tick.C {
+		if time.Now().After(end) {
+			t.Fatalf("the follower has not written %s", notes.PairName)
+		}
+	}
 	return one, two, &cli{t: t, server: two.URL + "," + one.URL}, bucket
 }
 
